@@ -3,6 +3,7 @@
 //! Each fault runs three times (alone, with a Bcc, with a Cc), behind a relay and behind an API. Every run must have the
 //! same result: what the customers got, the problems, and the badge on a customer's page.
 
+mod console;
 mod copies;
 mod export;
 mod fates;

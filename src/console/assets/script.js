@@ -56,6 +56,7 @@ for (const total of document.querySelectorAll("[data-count]")) {
   fetch(total.dataset.count, { signal: AbortSignal.timeout(TIMEOUT_MS) })
     .then(async (answer) => {
       if (answer.ok && !answer.redirected) total.textContent = await answer.text();
+      if (total.textContent === "0") total.closest("[data-if-counted]")?.remove();
     })
     .catch(() => {});
 }

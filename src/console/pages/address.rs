@@ -13,7 +13,6 @@ use super::{
 use crate::{
     error::PageError,
     format::Severity,
-    forms,
     layout::{Page, PageReply},
     parameters::{Parameters, link},
     request::PageContext,
@@ -55,7 +54,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
                 h2 { "Emails to this address" }
                 div.buttons {
                     a href=(link("messages", &[("recipient", text)])) { "Filter them" }
-                    (forms::export_button(context, &Parameters::from_pairs(&[("recipient", text)]), "export"))
+                    (list.export_button(context, &Parameters::from_pairs(&[("recipient", text)])))
                     @if list.has_unsent() {
                         (bulk_resend::unsent_button(context, &Parameters::from_pairs(&[("recipient", text)])))
                     }

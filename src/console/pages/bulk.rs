@@ -10,7 +10,7 @@ use std::time::Duration;
 use http::StatusCode;
 use maud::{Html, html};
 use postrider_email::{filter::Scheduled, message::MessageId};
-use postrider_operations::operator::{BulkCounts, BulkRequest, Selection};
+use postrider_operations::operator::{BulkCounts, BulkRequest, MAX_NOTE_CHARS, Selection, read_note};
 use postrider_primitives::named_enum;
 use postrider_store::Filter;
 use time::OffsetDateTime;
@@ -84,6 +84,10 @@ pub(crate) async fn run(context: &PageContext, action: BulkAction) -> Result<Pag
     // the first submit has made changes.
     if sessions.has_submitted(&context.session, &form_key).await? {
         return Ok(plan.already_submitted().into());
+    }
+    if read_note(parameters.get("note")).is_err() {
+        let page = plan.confirmation_page(context, plan.count(context).await?, None, Html::default()).await?;
+        return Ok(page.with_status(StatusCode::BAD_REQUEST).into());
     }
     let limit = if parameters.has("allow_more") { None } else { Some(confirmed_count) };
     if limit.is_some() {
@@ -195,7 +199,7 @@ impl Plan {
             // A list has its own address to return to, and the page of one message does not.
             is_from_list: self.parameters.has("back"),
         };
-        let note = context.parameters().get("note").to_owned();
+        let note = if mode == Mode::Count { "" } else { context.parameters().get("note") }.to_owned();
         let console = context.console.clone();
         let actor = context.session.actor();
         let action = self.action;
@@ -227,11 +231,17 @@ impl Plan {
         let verb = self.action.as_str();
         let action = format!("{} {}", format::capitalized(verb), format::count(counts.messages, "message"));
         let is_safe = self.action == BulkAction::Retry && !self.parameters.has("include_unknown");
+        let invalid = match read_note(context.parameters().get("note")) {
+            Ok(_) => None,
+            Err(error) => Some(PageError::from(error).into_field()?.labeled([("note", "Note")])),
+        };
         let controls = html! {
             div.stack {
                 @if self.action == BulkAction::Confirm {
-                    @let fields = forms::Fields { values: context.parameters(), invalid: None };
-                    (fields.text("note", "Note, such as the provider's ticket (optional)"))
+                    @let fields = forms::Fields { values: context.parameters(), invalid: invalid.as_ref() };
+                    (fields.error())
+                    @let limit = format!("up to {MAX_NOTE_CHARS} characters");
+                    (fields.text("note", &format!("Note, such as the provider's ticket (optional, {limit})")))
                 }
                 @if confirmed_before.is_some() {
                     label { input type="checkbox" name="allow_more"; " Continue even if the number grows again" }
@@ -264,7 +274,11 @@ impl Plan {
                 (forms::post(&context.session, verb, &hidden, controls))
             }
         };
-        let title = if counts.messages == 0 { format!("Nothing to {verb}") } else { format!("{action}?") };
+        let title = match counts.messages {
+            0 if self.action == BulkAction::Release && counts.skipped > 0 => "Only messages with HOLD are left".into(),
+            0 => format!("Nothing to {verb}"),
+            _ => format!("{action}?"),
+        };
         Ok(Page::dialog(&title, body))
     }
 

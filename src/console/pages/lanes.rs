@@ -56,9 +56,10 @@ fn messages_link(lane: &Lane, status: &str) -> String {
 /// all queued emails.
 pub(super) fn queue_link<'a>(lanes: impl Iterator<Item = &'a Lane>, backlog: &Backlog) -> Html {
     let counted = lanes.map(|lane| (lane, backlog.lane(lane.id)));
-    let counted = Vec::from_iter(counted.filter(|(_, counts)| counts.waiting + counts.scheduled > 0));
+    let counted = Vec::from_iter(counted.filter(|(_, counts)| counts.waiting + counts.scheduled + counts.restored > 0));
     let waiting: u64 = counted.iter().map(|(_, counts)| counts.waiting).sum();
     let scheduled: u64 = counted.iter().map(|(_, counts)| counts.scheduled).sum();
+    let held: u64 = counted.iter().map(|(_, counts)| counts.restored).sum();
     let url = match counted[..] {
         [(only, _)] => messages_link(only, filter::QUEUED),
         _ => Parameters::from_pairs(&[("result", "PENDING")]).link("messages"),
@@ -68,6 +69,7 @@ pub(super) fn queue_link<'a>(lanes: impl Iterator<Item = &'a Lane>, backlog: &Ba
             (format::number(waiting)) " waiting"
             // The box is narrow, so the space must not break.
             @if scheduled > 0 { ", " (format::number(scheduled)) "\u{a0}scheduled" }
+            @if held > 0 { ", " (format::number(held)) "\u{a0}held" }
         }
     }
 }
@@ -130,7 +132,10 @@ fn row(context: &PageContext, lane: &Lane, backlog: LaneBacklog) -> Html {
             td data-label="State" {
                 @if lane.paused { (Severity::Warning.badge("Paused")) } @else { (Severity::Good.badge("Active")) }
             }
-            td.number data-label="Waiting" { (format::number(backlog.waiting)) }
+            td.number data-label="Waiting" {
+                (format::number(backlog.waiting))
+                @if backlog.restored > 0 { " " small { "and " (format::number(backlog.restored)) " held" } }
+            }
             td.number data-label="Longest wait" {
                 @if let Some(oldest) = backlog.oldest {
                     a href={ "message?id=" (oldest.id) } { (format::age(oldest.since, context.now)) }

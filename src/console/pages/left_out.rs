@@ -14,21 +14,29 @@ pub(super) async fn section(
     query: &ListQuery,
     parameters: &Parameters,
 ) -> Result<Html, PageError> {
-    let mut links = Vec::new();
-    match refused::matching(context, query, parameters).await? {
+    let refused = match refused::matching(context, query, parameters).await? {
         MatchingRefusals::Table(table) => return Ok(table),
-        MatchingRefusals::Link(link) => links.push(link),
-        MatchingRefusals::None => {}
-    }
-    if query.filter.is_canceled == Some(false) && !parameters.has("page") {
-        let canceled = parameters.without(&["canceled"]).with("canceled", filter::ONLY);
-        links.push(html! {
-            a href=(canceled.link("messages")) { span data-count=(canceled.link("count")) { "those" } " canceled" }
-        });
-    }
+        MatchingRefusals::Link(link) => Some(link),
+        MatchingRefusals::None => None,
+    };
+    let hides_canceled = query.filter.is_canceled == Some(false) && !parameters.has("page");
+    let canceled = parameters.without(&["canceled"]).with("canceled", filter::ONLY);
+    // The script counts the canceled emails, and removes the closest `data-if-counted` if there are none.
     Ok(html! {
-        @if let Some((first, rest)) = links.split_first() {
-            p { strong { "Not in this list: " } (first) @for link in rest { ", " (link) } "." }
+        @if refused.is_some() || hides_canceled {
+            p data-if-counted[refused.is_none()] {
+                strong { "Not in this list: " }
+                @if let Some(link) = &refused { (link) }
+                @if hides_canceled {
+                    span data-if-counted[refused.is_some()] {
+                        @if refused.is_some() { ", " }
+                        a href=(canceled.link("messages")) {
+                            span data-count=(canceled.link("count")) { "those" } " canceled"
+                        }
+                    }
+                }
+                "."
+            }
         }
     })
 }

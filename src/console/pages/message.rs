@@ -7,7 +7,7 @@ use postrider_email::{
 };
 use postrider_operations::{
     operator::MessageContent,
-    status::{self, Banner, DecidingCopy, EmailResult, Fate, Headline, HistoryItem, MessageResult, Recipient},
+    status::{self, Banner, Copies, DecidingCopy, EmailResult, Fate, Headline, HistoryItem, MessageResult, Recipient},
 };
 use postrider_store::{Acceptance, ERASED_ADDRESS, HistoryEntry, HistoryKind, MessageStatus};
 
@@ -27,7 +27,9 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
     let acceptance = context.operator().acceptance(&message).await?;
     let id = message.id.to_string();
     let addressees = status::recipients(&message);
-    let result = context.operator().statuses.result(&message).await?;
+    let family = context.operator().statuses.copies(&[&message]).await?;
+    let result = family.result(&message);
+    let copies = context.operator().statuses.copies_of(&message, &family).await?;
     let suppressed = suppressed::notice(context, &message).await?;
     // A live update (the page's automatic refresh) does not read the content, so it skips the title and the email: the
     // content can be large, and each read is audited.
@@ -46,7 +48,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
             (title(context, content.as_ref().and_then(|read| read.as_ref().ok()), &addressees))
             div.buttons {
                 @if may_be_copied { div #resend .buttons data-live { (resend_link(context, &id, message.status)) } }
-                div #actions .buttons data-live { (actions(context, &id, &message, &result)) }
+                div #actions .buttons data-live { (all_actions(context, &message, &family, &copies)) }
             }
         }
         div #state .stack data-live {
@@ -57,7 +59,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
             section #recipients .card data-live { h2 { "Recipients" } (recipients(context, &message, &result)) }
         }
         div.message {
-            section #history .card data-live { h2 { "History" } (history(context, &message)) }
+            section #history .card data-live { h2 { "History" } (history(context, &message, &copies)) }
             @if let Some(content) = &content { (content::section(context, &id, content)) }
             section #details .card data-live { h2 { "Details" } (details(context, &message, &acceptance)) }
         }
@@ -148,21 +150,40 @@ fn resend_link(context: &PageContext, id: &str, status: Status) -> Html {
     }
 }
 
-fn actions(context: &PageContext, id: &str, message: &MessageStatus, result: &MessageResult) -> Html {
+/// A copy that leaves the result unknown has buttons of its own, since only an action on that copy settles it.
+fn all_actions(context: &PageContext, message: &MessageStatus, family: &Copies, copies: &[MessageStatus]) -> Html {
+    let result = family.result(message);
+    let is_uncertain = |copy: &&MessageStatus| {
+        result.result == EmailResult::Unknown && result.deciding_copies().any(|deciding| deciding.id == copy.id)
+    };
+    html! {
+        (actions(context, message, &result, ""))
+        @if let Some(copy) = copies.iter().find(is_uncertain) {
+            (actions(context, copy, &Copies::default().result(copy), " the copy"))
+        }
+    }
+}
+
+/// `object` follows the verb of each button.
+fn actions(context: &PageContext, message: &MessageStatus, result: &MessageResult, object: &str) -> Html {
+    let id = &message.id.to_string();
     let status = message.status;
     let include_unknown = if status == Status::FailedOutcomeUnknown { "1" } else { "" };
     html! {
         @if context.may(Access::Support) && !status.is_finished() {
             @if status.is_failed() && !message.forbids_retry && !status::is_resolved_failure(message, result) {
-                a.button href=(link("retry", &[("id", id), ("include_unknown", include_unknown)])) { "Retry…" }
+                @let url = link("retry", &[("id", id), ("include_unknown", include_unknown)]);
+                a.button href=(url) { "Retry" (object) "…" }
             }
         }
         @if context.may(Access::Operate) {
-            @if message.is_restored { a.button href=(link("release", &[("id", id)])) { "Release…" } }
+            @if message.is_restored { a.button href=(link("release", &[("id", id)])) { "Release" (object) "…" } }
             @if !status::confirmable_recipients(message).is_empty() {
-                a.button href=(link("confirm", &[("id", id)])) { "Confirm as sent…" }
+                a.button href=(link("confirm", &[("id", id)])) { "Confirm" (object) " as sent…" }
             }
-            @if !status.is_finished() || result.awaits_copy(message) { a.button href=(link("cancel", &[("id", id)])) { "Cancel…" } }
+            @if !status.is_finished() || result.awaits_copy(message) {
+                a.button href=(link("cancel", &[("id", id)])) { "Cancel" (object) "…" }
+            }
         }
     }
 }
@@ -199,7 +220,7 @@ fn details(context: &PageContext, message: &MessageStatus, acceptance: &Acceptan
     }
 }
 
-fn history(context: &PageContext, message: &MessageStatus) -> Html {
+fn history(context: &PageContext, message: &MessageStatus, copies: &[MessageStatus]) -> Html {
     html! {
         ol.timeline {
             li.neutral {
@@ -216,10 +237,14 @@ fn history(context: &PageContext, message: &MessageStatus) -> Html {
                 }
             }
             (skipped(context, &message.skipped, None))
-            @for copy in &message.copies {
+            @for copy in copies {
                 li.neutral {
-                    strong { "Sent again as " (format::message_link(&copy.to_string())) }
-                    small { (format::time(copy.time())) }
+                    strong { "Sent again as " (format::message_link(&copy.id.to_string())) }
+                    @for confirmed in copy.events.iter().filter(|entry| entry.is_confirmation()) {
+                        @let detail = confirmed.detail.as_deref().unwrap_or_default();
+                        p { "Confirmed at " (format::time(confirmed.at)) ": " (answer(context, "", detail)) }
+                    }
+                    small { (format::time(copy.id.time())) }
                 }
             }
         }
@@ -246,6 +271,9 @@ fn entry(context: &PageContext, entry: &HistoryEntry) -> Html {
     let (severity, headline) = entry_headline(entry);
     let [code, detail, id_at_provider] =
         [&entry.code, &entry.detail, &entry.provider_message_id].map(|text| text.as_deref().unwrap_or_default());
+    // A confirmation is stored like an attempt, but has no reply and takes no time.
+    let code = if entry.is_confirmation() { "" } else { code };
+    let duration = entry.duration.filter(|_| !entry.is_confirmation());
     html! {
         li.(severity.class()) {
             strong { @if let Some(provider) = &entry.provider { (provider) ": " } (headline) }
@@ -253,7 +281,7 @@ fn entry(context: &PageContext, entry: &HistoryEntry) -> Html {
             small {
                 (format::time(entry.at))
                 @if let Some(round @ 1..) = entry.round { " · round " (round) }
-                @if let Some(duration) = entry.duration { " · took " (format::duration(duration)) }
+                @if let Some(duration) = duration { " · took " (format::duration(duration)) }
             }
             @if !id_at_provider.is_empty() {
                 small { "ID at the provider: " (context.hide_from_monitor(id_at_provider)) }

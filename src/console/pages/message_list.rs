@@ -11,10 +11,10 @@ use postrider_monitoring::wording::{self, SEARCHED_FIELDS};
 use postrider_operations::{
     list::{Detail, ListCount, ListRow, ListedRecipient},
     operator::way::way,
-    status::{Fate, confirmable_recipients},
+    status::{Fate, Headline, confirmable_recipients},
 };
 use postrider_primitives::letter_case::fold;
-use postrider_store::{ListQuery, PageCursor, SearchText, Summary};
+use postrider_store::{ERASED_ADDRESS, ListQuery, PageCursor, SearchText, Summary};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
@@ -123,6 +123,11 @@ impl MessageList {
         let rest = self.next.or_else(|| PageCursor::parse(parameters.get("page")));
         let count = format::list_count(ListCount { messages: self.messages.len() as u64, rest });
         html! { span.total data-count=[rest.map(|_| parameters.without(&["page"]).link("count"))] { (count) } }
+    }
+
+    /// Empty if the file would have only its header.
+    pub(crate) fn export_button(&self, context: &PageContext, parameters: &Parameters) -> Html {
+        html! { @if !self.is_empty() || self.has_next_page() { (forms::export_button(context, parameters, "export")) } }
     }
 
     /// The table, and the links to other pages. With `Rows::Selectable`, it belongs in a form.
@@ -281,7 +286,7 @@ pub(super) fn subject(id: &str, subject: Option<&str>) -> Html {
 fn result(row: &ListRow) -> Html {
     let status = row.summary.status.filter(|status| row.headline().is_none() || !status.is_finished());
     html! {
-        @match row.headline() {
+        @match row.headline_of_try().or_else(|| row.headline()) {
             Some(headline) => (format::result_badge(headline.result, headline.reason)),
             None => (Severity::Neutral.badge("Unreadable")),
         }
@@ -316,11 +321,17 @@ fn recipients(row: &ListRow) -> Html {
 
 fn reason(context: &PageContext, row: &ListRow) -> Html {
     let role = row.recipients.get(row.deciding).map_or("", |recipient| recipient.role);
-    let why = context.operator().reason(row, context.disclosure());
+    let why = match row.headline_of_try().map(|own| own.disclosed(context.disclosure())) {
+        Some(Headline { reason, address: Some(to), .. }) if to != ERASED_ADDRESS => {
+            format!("{reason}; address corrected to {to}").trim_prefix("; ").to_owned()
+        }
+        Some(own) => own.reason.to_owned(),
+        None => context.operator().reason(row, context.disclosure()),
+    };
     html! {
         @if !why.is_empty() {
             " " span.reason {
-                (format::capitalized(&why))
+                (format::with_times(&format::capitalized(&why)))
                 @if matches!(role, "CC" | "BCC") { " (" (format::label(role)) ")" }
             }
         }

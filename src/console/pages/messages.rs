@@ -20,7 +20,7 @@ use super::{
 use crate::{
     error::PageError,
     format,
-    forms::{self, Fields},
+    forms::Fields,
     layout::{Page, PageReply},
     parameters::{Parameters, link},
     request::PageContext,
@@ -102,15 +102,21 @@ async fn named_message(context: &PageContext) -> Result<Option<MessageId>, PageE
 
 fn state_tabs(parameters: &Parameters, total: &Html) -> Html {
     let others = parameters.without(&TAB_NAMES).without(&["canceled", "page", "id"]);
+    let tabs = STATE_TABS.map(|(text, own)| {
+        let tab = own.iter().fold(others.clone(), |tab, (name, value)| tab.with(name, value));
+        let is_open = TAB_NAMES.iter().all(|name| format::label(parameters.get(name)) == format::label(tab.get(name)));
+        (text, tab, is_open)
+    });
     html! {
         nav.tabs aria-label="State" {
-            @for (text, own) in STATE_TABS {
-                @let tab = own.iter().fold(others.clone(), |tab, (name, value)| tab.with(name, value));
-                @let is_same = |name: &&str| format::label(parameters.get(name)) == format::label(tab.get(name));
-                @let is_open = TAB_NAMES.iter().all(is_same);
+            @for (text, tab, is_open) in &tabs {
                 a href=(tab.link("messages")) aria-current=[is_open.then_some("true")] {
-                    (text) @if is_open { " " (total) }
+                    (text) @if *is_open { " " (total) }
                 }
+            }
+            // The filter form can select states that have no tab.
+            @if !tabs.iter().any(|(.., is_open)| *is_open) {
+                a href=(parameters.without(&["page"]).link("messages")) aria-current="true" { "Filtered " (total) }
             }
         }
     }
@@ -131,8 +137,7 @@ async fn results(context: &PageContext) -> Result<Results, PageError> {
     let rows = if context.may(Access::Operate) && has_choice { Rows::Selectable } else { Rows::Plain };
     let hint = if list.is_empty() { context.operator().filter_hint(&query.filter).await? } else { None };
     let has_period = query.filter.conditions().any(|(condition, _)| matches!(condition.kind, ValueKind::Time));
-    let buttons =
-        html! { (resend_buttons(context, &query, &list)) (forms::export_button(context, parameters, "export")) };
+    let buttons = html! { (resend_buttons(context, &query, &list)) (list.export_button(context, parameters)) };
     let total = list.total(parameters);
     let list = html! {
         @if let Some(lane) = &query.filter.lane {
@@ -243,7 +248,11 @@ fn resend_buttons(context: &PageContext, query: &ListQuery, list: &MessageList) 
 /// "Cancel selected…" until a message is selected.
 fn actions(context: &PageContext, query: &ListQuery, list: &MessageList) -> Html {
     let statuses = &query.filter.statuses;
-    let may_match_unfinished = statuses.is_empty() || statuses.iter().any(|status| !status.is_finished());
+    let results = &query.filter.results;
+    let is_all_sent = !results.is_empty()
+        && results.iter().all(|result| matches!(result, EmailResult::Sent | EmailResult::Delivered));
+    let may_match_unfinished =
+        !is_all_sent && (statuses.is_empty() || statuses.iter().any(|status| !status.is_finished()));
     let may_match_failed = !query.filter.is_held && query.filter.clone().for_action(Status::is_failed).is_some();
     let may_have_unfinished = list.has_unfinished() || (list.has_next_page() && may_match_unfinished);
     let filter = context.parameters().without(&["page"]);

@@ -90,7 +90,10 @@ pub(crate) async fn matching(
             section.card {
                 div.heading {
                     h2 { "Refused emails" }
-                    @if next.is_some() { a.button href=(parameters.link("refused")) { "Show all" } }
+                    div.buttons {
+                        @if next.is_some() { a.button href=(parameters.link("refused")) { "Show all" } }
+                        a.button href=(parameters.link("export-refused")) { "Export the refused emails" }
+                    }
                 }
                 (table(context, &emails))
             }

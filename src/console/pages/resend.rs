@@ -67,6 +67,8 @@ struct ResendForm<'a> {
 enum FormError {
     Invalid(InvalidField),
     Refused(ResendRefusal),
+    /// Nothing was submitted, but an earlier copy leaves only another address.
+    HasCopy(ResendRefusal),
 }
 
 pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
@@ -140,17 +142,19 @@ async fn page(context: &PageContext, mut form_error: Option<FormError>) -> Resul
     // Read this before the copies that the form shows, so that one which is made in between does not count as seen.
     let newest = context.store().outbox.copy_links(&[first.id]).await?.newest_of_family(first.id);
     let copies = operator.statuses.copies(&[&first]).await?;
-    let mut subject = String::new();
+    let summary = context.outbox().summaries(&[first.id]).await?.remove(&first.id);
+    let mut subject = summary.and_then(|summary| summary.subject).unwrap_or_default();
     let mut later_emails = Vec::new();
     match operator.resend(&context.session.actor(), dry_run_request(context, first.id, selected.clone())).await {
         Ok(plan) => {
             subject = plan.subject;
             later_emails = plan.later_emails;
         }
-        Err(operator::Error::Resend(
-            refusal @ (ResendRefusal::Policy(..) | ResendRefusal::AlreadySent(_) | ResendRefusal::Corrected(_)),
-        )) => {
+        Err(operator::Error::Resend(refusal @ ResendRefusal::Policy(..))) => {
             form_error.get_or_insert(FormError::Refused(refusal));
+        }
+        Err(operator::Error::Resend(refusal @ (ResendRefusal::AlreadySent(_) | ResendRefusal::Corrected(_)))) => {
+            form_error.get_or_insert(FormError::HasCopy(refusal));
         }
         Err(operator::Error::Resend(refusal)) => return Ok(refusal_page(first.id, &refusal)),
         Err(error) => return Err(error.into()),
@@ -325,6 +329,12 @@ impl ResendForm<'_> {
         match &self.form_error {
             None => Html::default(),
             Some(FormError::Invalid(field)) => field.notice(),
+            Some(FormError::HasCopy(refusal)) => html! {
+                p.notice.neutral {
+                    (sentence(&refusal.to_string()))
+                    @if self.context.may(Access::Operate) { " You can still send it to another address." }
+                }
+            },
             Some(FormError::Refused(refusal)) => html! {
                 p.notice.bad role="alert" {
                     @match refusal {
@@ -471,6 +481,7 @@ impl ResendForm<'_> {
         let may_operate = self.context.may(Access::Operate);
         let has_entries = !self.suppressions.is_empty();
         let are_all_suppressed = self.first.recipients.iter().all(|address| self.is_suppressed(address));
+        let has_copy = self.first.recipients.len() == 1 && matches!(self.form_error, Some(FormError::HasCopy(_)));
         html! {
             @if has_entries && !may_operate {
                 p { "Somebody with the scope operate can remove it from the list, or send to another address." }
@@ -479,7 +490,7 @@ impl ResendForm<'_> {
             }
             div.buttons {
                 // Pressing Enter triggers the first button, so that one must not remove any suppression.
-                @if !are_all_suppressed {
+                @if !are_all_suppressed && !has_copy {
                     button.primary { "Send again" }
                 } @else if may_operate {
                     button.primary name="needs_to" value="1" { "Send to the other address" }

@@ -170,19 +170,19 @@ async fn add_entry(context: &PageContext) -> Result<bool, PageError> {
     Ok(context.operator().add_suppression(&actor, &address, client, reason, detail.to_owned()).await?)
 }
 
-/// Shows the entries that would be removed: the client's entry or, without a client, all entries of the address.
+/// Shows the entry that would be removed: that of the client or, without one, that for all clients.
 pub(crate) async fn confirm_removal(context: &PageContext) -> Result<PageReply, PageError> {
     context.parameters().allow_only(&["address", "client", "back"])?;
     let address = context.parameters().get("address");
     let only_client = context.parameters().get("client");
     let mut entries = search(context).await?.entries;
-    entries.retain(|entry| only_client.is_empty() || client_name(entry) == only_client);
+    entries.retain(|entry| client_name(entry) == only_client);
     if address.is_empty() || entries.is_empty() {
         return Err(PageError::NotFound("the suppression list has no such entry".to_owned()));
     }
     let controls = html! {
         div.stack {
-            p { "These entries of " strong { (address) } " are removed:" }
+            p { "This entry of " strong { (address) } " is removed:" }
             dl { @for entry in &entries { (dl_item(client(entry), &reason(entry))) } }
             (removal_options())
             (forms::confirm_buttons("danger", "Remove the address", &return_url(context.parameters(), "suppressions")))
@@ -224,6 +224,7 @@ pub(crate) async fn remove(context: &PageContext) -> Result<PageReply, PageError
     let request = AddressRemoval {
         address: input::address("address", parameters.get("address"))?,
         client: input::client("client", parameters.get("client"))?,
+        only_for_all_clients: true,
         local_only: !parameters.has("at_providers"),
         lists: Default::default(),
     };

@@ -44,6 +44,12 @@ pub(super) struct InboxPage<'a> {
     pub sign_in_url: &'a Url,
 }
 
+/// The filter as a query string.
+pub(super) fn query_of(filter: &InboxFilter) -> String {
+    let recipient = filter.recipient().filter(|recipient| !recipient.is_empty());
+    recipient.map(|recipient| format!("?recipient={}", percent_encoded(recipient))).unwrap_or_default()
+}
+
 impl InboxPage<'_> {
     pub(super) fn render(&self) -> Html {
         let is_selected = |entry: &Entry<'_>| entry.keys().any(|key| Some(key) == self.selected);
@@ -53,7 +59,7 @@ impl InboxPage<'_> {
             h1.visually-hidden { "Inbox" }
             p #outdated .notice.bad role="alert" hidden {}
             div #controls .controls data-live {
-                form.card.sample method="post" action="sample" {
+                form.card.sample method="post" action={ "sample" (self.query()) } {
                     button.primary { "Send a sample email" }
                     ol aria-label="See a failover in three clicks" {
                         li { "Send a sample email." }
@@ -92,9 +98,8 @@ impl InboxPage<'_> {
         self.filter.recipient().filter(|recipient| !recipient.is_empty())
     }
 
-    /// The filter as a query string.
     fn query(&self) -> String {
-        self.recipient().map(|recipient| format!("?recipient={}", percent_encoded(recipient))).unwrap_or_default()
+        query_of(self.filter)
     }
 
     fn provider_card(&self, switch: &dyn FaultSwitch) -> Html {
@@ -112,6 +117,7 @@ impl InboxPage<'_> {
                 form.choices method="post" aria-label={ "What " (name) " does" } {
                     @for choice in Choice::ALL {
                         @let action = format!("choices/{}/{}", percent_encoded(name), percent_encoded(choice.as_str()));
+                        @let action = action + &self.query();
                         button.bad[choice != Choice::Works] formaction=(action) aria-pressed=(Some(choice) == chosen) {
                             (choice.as_str())
                         }

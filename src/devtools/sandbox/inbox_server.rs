@@ -214,15 +214,19 @@ fn email_document(document: Option<String>, policy: &'static str) -> Response {
     }
 }
 
-async fn send_sample(State(shared): State<Arc<Shared>>) -> Response {
+async fn send_sample(State(shared): State<Arc<Shared>>, RawQuery(query): RawQuery) -> Response {
     let Some(service) = &shared.service else { return StatusCode::NOT_FOUND.into_response() };
     match service.send_sample().await {
-        Ok(()) => Redirect::to("./").into_response(),
+        Ok(()) => back_to_inbox("./", query.as_deref()),
         Err(cause) => failure("./", "The sample email was not sent", &cause),
     }
 }
 
-async fn choose(State(shared): State<Arc<Shared>>, Path((provider, label)): Path<(String, String)>) -> Response {
+async fn choose(
+    State(shared): State<Arc<Shared>>,
+    Path((provider, label)): Path<(String, String)>,
+    RawQuery(query): RawQuery,
+) -> Response {
     let choice = Choice::parse(&label);
     let (Some(switch), Some(choice)) = (shared.switch(&provider), choice) else {
         return (StatusCode::NOT_FOUND, "no such provider or choice\n").into_response();
@@ -244,7 +248,12 @@ async fn choose(State(shared): State<Arc<Shared>>, Path((provider, label)): Path
             service.wait_for_check(&provider).await;
         }
     }
-    Redirect::to(ROOT_FROM_SWITCH).into_response()
+    back_to_inbox(ROOT_FROM_SWITCH, query.as_deref())
+}
+
+/// Leads back to the page, with the filter that it had.
+fn back_to_inbox(root: &str, query: Option<&str>) -> Response {
+    Redirect::to(&format!("{root}{}", inbox_page::query_of(&InboxFilter::from_query(query)))).into_response()
 }
 
 fn failure(root: &str, heading: &str, cause: &str) -> Response {

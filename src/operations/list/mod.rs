@@ -16,8 +16,8 @@ use postrider_email::message::MessageId;
 use postrider_primitives::boxed;
 use postrider_store::{ListQuery, MessageStatus, Outbox, Page, PageCursor, Selector, StoreError, Subjects, Summary};
 
-pub(crate) use self::groups::narrow_to_group;
 pub use self::row::{ListRow, ListedRecipient};
+pub(crate) use self::{groups::narrow_to_group, row::named_address};
 use crate::status::Copies;
 
 /// How many messages a page for a caller has at most if it has results, since each row holds a history.

@@ -12,7 +12,7 @@ use postrider_store::{ERASED_ADDRESS, ListQuery, Listed, MessageStatus, SearchTe
 use super::matching::Comparison;
 use crate::status::{
     Copies, DecidingCopy, Departure, Disclosure, EmailResult, Fate, Headline, MessageResult, RecipientFate, Tries,
-    deciding_recipient, recipient_fates, unsent_recipients,
+    deciding_recipient, own_results, recipient_fates, unsent_recipients,
 };
 
 /// A message in a list, as people see it.
@@ -22,6 +22,8 @@ pub struct ListRow {
     /// has no `recipients`.
     pub status: Option<MessageStatus>,
     pub(crate) result: Option<MessageResult>,
+    /// Whether the list has each try in a row of its own, and does not select by result.
+    is_one_try: bool,
     /// The index of the one who decides for the recipients that the list selects.
     pub deciding: usize,
     /// In a list for one address, this is that recipient's fate. `None` for a status that only a later version knows.
@@ -125,6 +127,7 @@ impl ListRow {
             delivery: delivery.cloned(),
             is_partly_reported,
             result: Some(result),
+            is_one_try: !filter.is_about_results() && !filter.is_by_result(),
             deciding,
             fate: Some(named.map_or_else(|| Fate::of_message(&status), |index| recipients[index].own.fate)),
             named,
@@ -146,6 +149,7 @@ impl ListRow {
             summary,
             status: None,
             result: None,
+            is_one_try: false,
             deciding: 0,
             recipients: Vec::new(),
             named: None,
@@ -167,6 +171,14 @@ impl ListRow {
         let Some(overall) = result.recipients.get(self.deciding) else { return Some(Headline::of(status, result)) };
         let address = overall.copy_address().filter(|address| address.key() != status.recipients[self.deciding].key());
         Some(Headline { result: overall.result, reason: overall.reason, address: address.map(EmailAddress::as_str) })
+    }
+
+    /// What has become of this try itself, if the row is of one try and a later one decides the result. Otherwise one
+    /// arrival would show in the row of each try. Its address is the corrected one, if there is one.
+    pub fn headline_of_try(&self) -> Option<Headline<'_>> {
+        self.recipients.get(self.deciding).filter(|_| self.is_one_try)?.deciding_copy.as_ref()?;
+        let (_, own) = own_results(self.status.as_ref()?).into_iter().nth(self.deciding)?;
+        Some(Headline { result: own.result, reason: own.reason, ..self.headline()? })
     }
 
     /// What follows the result. Even a good result names the address of a copy, or it would seem to be about the
@@ -253,10 +265,14 @@ impl Listed for ListRow {
     }
 }
 
-/// The recipient whose whole address is in the filter, or is the text of the search.
-fn named_recipient(status: &MessageStatus, query: &ListQuery) -> Option<usize> {
+/// The key of the whole address that is in the filter, or is the text of the search.
+pub(crate) fn named_address(query: &ListQuery) -> Option<String> {
     let searched = query.search.as_ref().and_then(SearchText::address).map(|address| address.key());
-    let wanted = query.filter.recipient.as_deref().map(address_key).or(searched)?;
+    query.filter.recipient.as_deref().map(address_key).or(searched)
+}
+
+fn named_recipient(status: &MessageStatus, query: &ListQuery) -> Option<usize> {
+    let wanted = named_address(query)?;
     status.recipients.iter().position(|address| address.key() == wanted)
 }
 

@@ -10,17 +10,14 @@ use super::{
     selection::{SelectedMessages, batch_size},
 };
 
-const MAX_NOTE_CHARS: usize = 200;
+pub const MAX_NOTE_CHARS: usize = 200;
 
 impl Operator {
     /// Confirms that messages were sent to the recipients who may have got them. `note` may be empty. A dry run only
     /// counts them.
     #[boxed]
     pub async fn confirm(&self, actor: &Actor, request: BulkRequest, note: &str) -> Result<BulkCounts, Error> {
-        let note = note.trim();
-        if note.chars().count() > MAX_NOTE_CHARS || note.contains(char::is_control) {
-            return Err(Error::invalid("note", format!("is not one line of up to {MAX_NOTE_CHARS} characters")));
-        }
+        let note = read_note(note)?;
         let (selected, mut target) = self.select(request.selection, is_confirmed_by_filter).await?;
         if request.dry_run {
             return self.confirm_selected(selected, "", Mode::DryRun, None).await;
@@ -65,6 +62,15 @@ impl Operator {
         }
         Ok(total)
     }
+}
+
+/// The note of a confirmation, without the blanks around it.
+pub fn read_note(text: &str) -> Result<&str, Error> {
+    let note = text.trim();
+    if note.chars().count() > MAX_NOTE_CHARS || note.contains(char::is_control) {
+        return Err(Error::invalid("note", format!("is not one line of up to {MAX_NOTE_CHARS} characters")));
+    }
+    Ok(note)
 }
 
 fn why_not_confirmed(change: &Change, cause: Unchanged) -> &'static str {

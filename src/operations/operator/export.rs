@@ -1,7 +1,8 @@
 //! Writes a list as CSV for a spreadsheet, a page at a time, with one row for each recipient.
 
-use std::array;
+use std::{array, slice};
 
+use postrider_email::message::address_key;
 use postrider_monitoring::wording::list_horizon;
 use postrider_primitives::boxed;
 use postrider_store::{Actor, AuditAction, Filter, ListQuery, PageCursor, RefusedEmail, Summary};
@@ -11,7 +12,7 @@ use uuid::Uuid;
 use super::{Error, Operator, audit::target};
 use crate::{
     formulas::escape_formulas,
-    list::{Detail, LONG_PAGE_SIZE, ListRow, ListedRecipient},
+    list::{Detail, LONG_PAGE_SIZE, ListRow, ListedRecipient, named_address},
     status::{EmailResult, Fate},
 };
 
@@ -89,7 +90,7 @@ impl Operator {
             }
             ExportPosition::Refused(below) => {
                 let (emails, next) = self.refused_emails(query, below, Some(size)).await?;
-                emails.iter().for_each(|email| write_refused(&mut writer, email));
+                emails.iter().for_each(|email| write_refused(&mut writer, email, named_address(query).as_deref()));
                 next.map(|next| ExportPosition::Refused(Some(next)))
             }
         };
@@ -100,13 +101,15 @@ impl Operator {
 fn write_message(writer: &mut csv::Writer<Vec<u8>>, row: &ListRow, original: Option<&Summary>) {
     let summary = &row.summary;
     let origin = row.copy_of().map(|first| format!("a copy of {first}"));
-    for (index, address) in addresses(&summary.recipients).enumerate() {
+    // The file for one address may be given to that person, so it has no rows of others.
+    let is_listed = |(index, _): &(usize, &str)| row.named.is_none_or(|named| named == *index);
+    for (index, address) in addresses(&summary.recipients).enumerate().filter(is_listed) {
         let recipient = row.recipients.get(index);
         let own = recipient.map(|recipient| &recipient.own);
         let reason = own.map(|own| own.reason).filter(|reason| !reason.is_empty());
         let copy = recipient.is_some_and(|recipient| recipient.is_sent_again).then_some("sent again");
         let tries = recipient.map(|recipient| &recipient.tries);
-        let of_copy = recipient.filter(|_| row.is_by_result).and_then(|recipient| describe_copy(recipient, address));
+        let of_copy = recipient.and_then(|recipient| describe_copy(recipient, address));
         let departure = row.departure(index);
         let left = departure.as_ref();
         let cells: [&str; COLUMNS] = [
@@ -150,11 +153,12 @@ fn describe_copy(recipient: &ListedRecipient, address: &str) -> Option<String> {
 }
 
 /// The message ID is that under which the email was accepted after all, if it was. Only a message has a result.
-fn write_refused(writer: &mut csv::Writer<Vec<u8>>, email: &RefusedEmail) {
+fn write_refused(writer: &mut csv::Writer<Vec<u8>>, email: &RefusedEmail, named: Option<&str>) {
     let RefusedEmail { sender, subject, idempotency_key, detail, .. } = email;
     let time = time_cell(email.refused_at);
     let id = email.accepted_as.map(|id| id.to_string()).unwrap_or_default();
-    for address in addresses(&email.recipients) {
+    let own = email.recipients.iter().find(|address| named == Some(&address_key(address)));
+    for address in addresses(own.map_or(&email.recipients, slice::from_ref)) {
         let cells: [&str; _] = [&time, sender, address, "", subject, "", idempotency_key, "REFUSED", detail, "", &id];
         write_row(writer, array::from_fn(|column| cells.get(column).copied().unwrap_or_default()));
     }

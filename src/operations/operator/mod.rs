@@ -50,7 +50,7 @@ use crate::{
     status::StatusLookup,
 };
 pub use bulk_actions::{BulkCounts, BulkRequest, SkippedMessage};
-pub use confirmations::is_confirmed_by_filter;
+pub use confirmations::{MAX_NOTE_CHARS, is_confirmed_by_filter, read_note};
 pub use deliveries::{Deliveries, DeliveryFigure};
 pub use erasure::{ErasePosition, EraseRequest, Erased, ErasedPage, PersonHash};
 pub use error::Error;

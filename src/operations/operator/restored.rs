@@ -67,5 +67,5 @@ impl Operator {
 }
 
 fn describe_released(total: &BulkCounts) -> String {
-    counts(&[(total.messages, "released"), (total.skipped, "still held"), (total.too_old, "too old")])
+    counts(&[(total.messages, "released"), (total.skipped, "skipped for HOLD"), (total.too_old, "too old")])
 }

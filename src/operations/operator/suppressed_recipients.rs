@@ -82,8 +82,13 @@ impl Operator {
         let (applicable, others): (Vec<_>, Vec<_>) =
             entries.into_iter().partition(|entry| entry.client.as_ref().is_none_or(|owner| owner == client));
         if others.is_empty() {
-            let request =
-                AddressRemoval { address: address.clone(), client: None, local_only, lists: Default::default() };
+            let request = AddressRemoval {
+                address: address.clone(),
+                client: None,
+                only_for_all_clients: false,
+                local_only,
+                lists: Default::default(),
+            };
             return self.unsuppress_address(actor, request).await;
         }
         let mut count = 0;

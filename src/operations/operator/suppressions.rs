@@ -24,8 +24,10 @@ const MAX_FILE_BYTES: usize = 4 * 1024 * 1024;
 /// A request to remove one address.
 pub struct AddressRemoval {
     pub address: EmailAddress,
-    /// If set, only this client's entry is removed. `None` removes all entries of the address.
+    /// If set, only this client's entry is removed.
     pub client: Option<ClientId>,
+    /// Without a client: whether to remove only the entry for all clients, and not every entry of the address.
+    pub only_for_all_clients: bool,
     /// Whether to leave the providers' own suppression lists unchanged.
     pub local_only: bool,
     /// Which of those lists to change otherwise.
@@ -130,8 +132,11 @@ impl Operator {
     /// providers' own lists.
     #[boxed]
     pub async fn unsuppress_address(&self, actor: &Actor, request: AddressRemoval) -> Result<RemovedAddress, Error> {
-        let AddressRemoval { address, client, local_only, lists } = request;
+        let AddressRemoval { address, client, only_for_all_clients, local_only, lists } = request;
         let mut target = target::suppression(&address, client.as_ref());
+        if only_for_all_clients && client.is_none() {
+            target.description += ", only that entry";
+        }
         if local_only {
             target.description += ", not at providers";
         } else if let Some(reason) = lists.reason {
@@ -139,7 +144,9 @@ impl Operator {
         }
         let audit = self.begin_audit(actor, AuditAction::RemoveSuppression, target).await?;
         let remove = async {
-            let removed = self.store.suppressions.unsuppress(&address, client.as_ref()).await?;
+            // The entry for all clients has an empty owner.
+            let owner = client.as_ref().map(ClientId::as_str).or(only_for_all_clients.then_some(""));
+            let removed = self.store.suppressions.unsuppress(&address, owner).await?;
             tracing::info!(removed, "an operator removed an address from the suppression list");
             // The providers' lists apply to all clients, so they keep an address that still has an entry here.
             let filter = SuppressionFilter { address: Some(address.clone()), ..Default::default() };

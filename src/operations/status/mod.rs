@@ -37,8 +37,8 @@ pub use history::{HistoryItem, Recipient, history, recipients};
 pub use pending_reason::is_scheduled;
 pub use postrider_email::delivery::EmailResult;
 pub(crate) use provider_answers::{ProviderAnswer, ProviderAnswers, WaitCause};
-pub(crate) use result::deciding_recipient;
 pub use result::{DecidingCopy, MessageResult, RecipientEmailResult};
+pub(crate) use result::{deciding_recipient, own_results};
 pub use summary::{Disclosure, describe_copies};
 pub use unsent::{
     confirmable_recipients, has_expired, is_resolved_failure, is_unsent, possibly_reached, unsent_recipients,
@@ -128,6 +128,19 @@ impl StatusLookup {
     #[boxed]
     pub async fn result(&self, message: &MessageStatus) -> Result<MessageResult, StoreError> {
         Ok(self.copies(&[message]).await?.result(message))
+    }
+
+    /// The copies that are kept, oldest first. For an original, that includes the copies of its copies.
+    #[boxed]
+    pub async fn copies_of(&self, message: &MessageStatus, copies: &Copies) -> Result<Vec<MessageStatus>, StoreError> {
+        let mut ids = BTreeSet::from_iter(message.copies.iter().copied());
+        ids.extend(copies.result(message).deciding_copies().map(|copy| copy.id));
+        if message.copy_of.is_none() {
+            ids.extend(copies.links().family(message.id));
+        }
+        let ids = Vec::from_iter(ids);
+        let mut found = if ids.is_empty() { FoundMessages::new() } else { self.read(&ids, None).await? };
+        Ok(ids.iter().filter_map(|id| found.remove(id)?.ok()).collect())
     }
 
     /// Reads what the results of these messages depend on.

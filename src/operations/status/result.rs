@@ -122,7 +122,7 @@ pub(crate) fn deciding_recipient(
 }
 
 /// The fate of each recipient, and the result that it would have without copies.
-pub(super) fn own_results(message: &MessageStatus) -> Vec<(Fate, RecipientEmailResult)> {
+pub(crate) fn own_results(message: &MessageStatus) -> Vec<(Fate, RecipientEmailResult)> {
     let history = message.history();
     let mut results = Vec::new();
     for ((fate, recipient), index) in recipient_fates(message).into_iter().zip(recipients(message)).zip(indexes()) {

@@ -162,11 +162,11 @@ impl SuppressionList {
         Ok(self.database.general_pool.with_retries("suppression", statement).await?.unsigned_abs())
     }
 
-    /// Removes an address's entry for one client, or all its entries if `client` is `None`. Returns how many were
-    /// removed. Runs one SQL statement.
+    /// Removes an address's entry for one client, or all its entries if `client` is `None`. An empty one names
+    /// the entry for all clients. Returns how many were removed. Runs one SQL statement.
     #[boxed]
-    pub async fn unsuppress(&self, address: &EmailAddress, client: Option<&ClientId>) -> Result<u64, StoreError> {
-        let (address, client) = (address.key(), client.map(ClientId::as_str));
+    pub async fn unsuppress(&self, address: &EmailAddress, client: Option<&str>) -> Result<u64, StoreError> {
+        let address = address.key();
         let statement = || {
             sqlx::query!(
                 r#"

@@ -87,7 +87,8 @@ async fn a_replaced_recipient_and_a_refused_email_say_so() {
     shop.run(&format!("resend {id} --to ada@example.org --in-place-of {}", customer(0))).await.expect_success();
     shop.wait_until_idle().await;
     let csv = shop.run("list --output csv").await.out;
-    assert!(csv.contains(&format!(",REJECTED,the address was rejected; sent again,first,{id}")), "{csv}");
+    let reason = "the address was rejected; its copy went to ada@example.org; sent again";
+    assert!(csv.contains(&format!(",REJECTED,{reason},first,{id}")), "{csv}");
     assert!(csv.contains(&format!(",SENT,a copy of {id},first,")), "{csv}");
     assert!(csv.contains(&format!(",SENT,,first,{id}")), "{csv}");
 

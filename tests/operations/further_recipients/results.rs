@@ -123,7 +123,7 @@ async fn the_reason_names_the_address_that_it_is_about() {
     bounce(&shop, &copy, RIGHT).await;
     assert!(page(&shop, &id).await.contains(&banner(RIGHT)));
     let row = format!("{} and 2 more The receiving server did not take it (recipient {RIGHT})", customer(1));
-    shop.console.get("messages").await.assert(200, &row);
+    shop.console.get("messages?result=NOT_ARRIVED").await.assert(200, &row);
     shop.app.finish().await;
 }
 
@@ -147,7 +147,10 @@ async fn a_copy_to_the_corrected_address_decides_while_it_is_kept() {
     let text = page(&shop, &id).await;
     assert!(text.contains("The email has arrived.") && text.contains(RIGHT), "{text}");
     let row = format!("{} and 1 more Address corrected to {RIGHT}", customer(0));
-    shop.console.get("messages").await.assert(200, &row);
+    shop.console.get("messages?result=DELIVERED").await.assert(200, &row);
+    let of_try =
+        format!("{} and 1 more The receiving server did not take it; address corrected to {RIGHT}", customer(0));
+    shop.console.get("messages").await.assert(200, &of_try);
     let form = shop.console.get(&format!("resend?id={id}")).await;
     form.assert(200, &format!("{}, corrected to {RIGHT} Delivered", customer(0)));
     form.assert(200, &format!("The email may arrive twice: {RIGHT}"));

@@ -34,10 +34,12 @@ async fn an_address_has_its_emails_and_its_suppressions_which_an_operator_remove
     assert!(!read.text().contains("Remove…") && !read.text().contains("Suppress…"), "{}", read.text());
     assert!(reader.get("suppressions").await.body.contains(&format!(r#"href="{page}""#)));
 
-    let body = operator.get(page).await.body;
-    let link = body.split('"').find(|link| link.starts_with("remove-suppression")).unwrap().replace("&amp;", "&");
-    let form = operator.get(&link).await.hidden_fields();
-    assert_eq!(operator.post("remove-suppression", &form).await.header("location"), page);
-    operator.get(page).await.assert(200, "Not suppressed");
+    for left in ["Suppressed for client shop", "Not suppressed"] {
+        let body = operator.get(page).await.body;
+        let link = body.split('"').find(|link| link.starts_with("remove-suppression")).unwrap().replace("&amp;", "&");
+        let form = operator.get(&link).await.hidden_fields();
+        assert_eq!(operator.post("remove-suppression", &form).await.header("location"), page);
+        operator.get(page).await.assert(200, left);
+    }
     tokio::join!(system.app.finish(), api.finish());
 }

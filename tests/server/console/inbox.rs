@@ -212,3 +212,18 @@ async fn the_link_of_a_password_reset_can_be_clicked() {
     browser.finish().await;
     assert!(terminate(&mut dev.process).await.success());
 }
+
+#[tokio::test]
+#[ignore = "needs chromium"]
+async fn the_filter_stays_after_a_click() {
+    let mut dev = Dev::start().await;
+    let browser = Browser::start(Scripts::On).await;
+    browser.open(&format!("{}?recipient=nobody@example.org", dev.inbox)).await;
+    browser.press(SEND).await;
+    browser.press_near("primary", "is down").await;
+    let is_kept = "return document.querySelector('[name=recipient]').value === arguments[0]
+        && document.querySelector('.provider [aria-pressed=true]').textContent === 'is down'";
+    browser.wait(is_kept, &["nobody@example.org"]).await;
+    browser.finish().await;
+    assert!(terminate(&mut dev.process).await.success());
+}

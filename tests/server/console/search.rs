@@ -40,7 +40,7 @@ async fn the_list_shows_subject_recipient_and_state_and_is_narrowed_by_a_search_
     );
     system.app.database.execute(&block).await;
     let blocked = visitor.get("messages?delivery=blocked").await;
-    blocked.assert(200, "Delivered Sent again; last copy: delivered Welcome");
+    blocked.assert(200, "Not arrived Sent again; last copy: delivered Welcome");
     visitor.get(&format!("message?id={other}")).await.assert(200, "private &lt;i&gt;");
     assert!(!blocked.text().contains("primary: Accepted"), "{}", blocked.text());
     for (query, expected) in [

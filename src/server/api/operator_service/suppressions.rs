@@ -42,6 +42,7 @@ pub(super) fn read_address_removal(request: pb::RemoveSuppressionRequest) -> Res
     Ok(AddressRemoval {
         address: input::address("address", &request.address).or_status()?,
         client: input::client("client", &request.client).or_status()?,
+        only_for_all_clients: false,
         lists: ListSelection {
             sender_domain: input::domain("sender_domain", &request.sender_domain).or_status()?,
             reason: read_reason("provider_list_reason", request.provider_list_reason)?,

@@ -48,8 +48,8 @@ pub struct Backlog {
     pub wrong_addresses: Vec<WrongAddresses>,
     /// The recent sent messages with refused recipients who have no copy.
     pub partly_sent: Vec<PartlySentGroup>,
-    /// The number of messages that are held because the database was restored. They count in no lane, since no lane is
-    /// late with them.
+    /// The number of messages that are held because the database was restored. They do not count as waiting, since no
+    /// lane is late with them.
     pub restored: u64,
 }
 
@@ -64,6 +64,8 @@ pub struct LaneBacklog {
     pub not_in_backoff: u64,
     /// The number of messages whose `send_at` is in the future.
     pub scheduled: u64,
+    /// Its part of [`Backlog::restored`].
+    pub restored: u64,
     pub failed: u64,
     pub oldest: Option<OldestWaiting>,
     /// Like `oldest`, but ignores messages that were deferred (by greylisting, for example) and wait for their next
@@ -194,6 +196,7 @@ impl Backlog {
             });
         } else if row.is_restored {
             self.restored += count;
+            lane.restored += count;
         } else if row.is_scheduled {
             lane.scheduled += count;
         } else if let Some(id) = row.oldest.and_then(|id| MessageId::from_uuid(id).ok()) {

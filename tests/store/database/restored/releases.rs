@@ -132,6 +132,8 @@ async fn the_console_shows_the_held_emails_and_releases_them() {
 
     let overview = console.get("").await;
     overview.assert(200, "The database was restored, and 3 emails are held");
+    overview.assert(200, "0 waiting, 3");
+    console.get("lanes").await.assert(200, "and 3 held");
     assert!(overview.body.contains(r#"href="release?held=ONLY&amp;all=1">Release…"#), "{}", overview.body);
     let (before_button, _) = overview.body.split_once(r#"">Show messages"#).unwrap();
     let list = console.get(&before_button.rsplit('"').next().unwrap().replace("&amp;", "&")).await;
@@ -148,6 +150,7 @@ async fn the_console_shows_the_held_emails_and_releases_them() {
     let question = console.get("release?held=ONLY&all=1").await;
     question.assert(200, "Release 1 message?");
     question.assert(200, "The count leaves out 1 message with HOLD");
+    console.get(&format!("release?id={}", ids[1])).await.assert(200, "Only messages with HOLD are left");
     let question = console.get("release?held=ONLY&all=1&include_unknown=1").await;
     question.assert(200, "Release 2 messages?");
     assert_eq!(site.gateway.inbox().count(), 0);
