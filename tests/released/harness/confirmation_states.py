@@ -31,11 +31,14 @@ class ConfirmationStates(DuplicateStates):
         self.confirm(id)
         self.states.heal()
 
+    def correct(self, first: str, wrong: str, right: str) -> str:
+        return self.copy(first, "operations", to=right, inPlaceOf=wrong)
+
     def correct_twice(self) -> None:
         """The first correction is mistyped too, and is then corrected itself."""
         first = "sent as a copy of its copy"
         self.states.wait(self.send(first, to=("unknown-20@example.com",), tags=["mail"]), FAILED)
         second = f"a copy of: {first}"
-        self.ids[second] = self.copy(first, "operations", to="unknown-21@example.com")
+        self.ids[second] = self.correct(first, "unknown-20@example.com", "unknown-21@example.com")
         self.states.wait(self.ids[second], FAILED)
-        self.states.wait(self.copy(second, "operations", to="ada@example.com"), SENT)
+        self.states.wait(self.correct(second, "unknown-21@example.com", "ada@example.com"), SENT)

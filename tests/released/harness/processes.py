@@ -87,15 +87,18 @@ class Workspace:
         return copied
 
     def port(self):
-        """A free port of loopback."""
+        """A port of loopback that no other workspace gets while this one lasts."""
         for port in self.ports:
-            with socket.socket() as free:
-                free.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-                try:
-                    free.bind(("127.0.0.1", port))
-                    return port
-                except OSError:
-                    pass
+            reservation = socket.socket()
+            try:
+                reservation.bind(("127.0.0.1", port))
+            except OSError:
+                reservation.close()
+                continue
+            # With this option on both sockets, a server can listen there. The bind above still fails for others.
+            reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            self.cleanups.append(reservation.close)
+            return port
         raise SystemExit("no port is free")
 
 

@@ -1,0 +1,1 @@
+def events: {kind: {arrived: "DELIVERED", returned: "BOUNCED"}[.what], message_id: .email, recipient: .rcpt};

@@ -1,0 +1,1 @@
+def response: {id: .body.id};
