@@ -1,8 +1,11 @@
-// Runs `postrider dev` for tests, and reads its inbox. The program must be on the PATH.
+// Runs `postrider dev` for tests, and reads its inbox. The program must be on the PATH. If its settings have clients,
+// set POSTRIDER_API_KEY.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
+
+const API_KEY = process.env.POSTRIDER_API_KEY;
 
 /** @typedef {{ number: number, id: string, provider: string, recipients: string[], subject: string }} Entry */
 
@@ -46,7 +49,7 @@ export async function startPostrider() {
     status: (messageId) =>
       json(`${address}/postrider.v1.EmailService/GetStatus`, {
         method: "POST",
-        headers: { "content-type": "application/json" },
+        headers: { "content-type": "application/json", ...(API_KEY && { authorization: `Bearer ${API_KEY}` }) },
         body: JSON.stringify({ messageId }),
       }),
 

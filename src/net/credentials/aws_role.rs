@@ -3,6 +3,9 @@
 //! They come from the EC2 instance metadata, the container agent (ECS, EKS Pod Identity) or STS for a Kubernetes
 //! service account. The endpoint is found through the same environment variables as in the AWS SDKs. This module is
 //! used only if the settings name a role.
+//!
+//! The crate `reqsign-aws-core` has these sources too, but other classes of errors. It takes `IDPCommunicationError`
+//! for wrong credentials, and most of [`THROTTLING_CODES`] for lasting faults.
 
 use std::{
     io,

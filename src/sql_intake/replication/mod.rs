@@ -1,9 +1,8 @@
 //! A client of logical replication that reads only logical decoding messages and transaction boundaries (PostgreSQL
 //! documentation: Streaming Replication Protocol, and Logical Replication Message Formats).
 //!
-//! This client exists because sqlx has no replication mode, and the crate `pgwire-replication` would add a second
-//! cryptography library. That crate also stops reading at a message above its size limit, and any database role can
-//! write such a message to the log.
+//! This client exists because sqlx has no replication mode, and the crate `pgwire-replication` stops reading at a
+//! message above its size limit. Any database role can write such a message to the log.
 
 mod connection;
 mod messages;

@@ -232,8 +232,6 @@ impl From<object_store::Error> for RequestError {
             object_store::Error::PermissionDenied { .. } | object_store::Error::Unauthenticated { .. } => {
                 RequestErrorKind::Denied
             }
-            // The `object_store` client does not classify the errors of a list request.
-            _ if reason.starts_with("403 ") => RequestErrorKind::Denied,
             // The range begins after the end of the object.
             _ if reason.starts_with("416 ") => RequestErrorKind::NotFound,
             _ => RequestErrorKind::Other,
