@@ -88,9 +88,16 @@ impl Displays {
         for told in emails {
             let Told { status, result, .. } = told;
             let id = &status.message_id;
-            let row = page.split("<tr>").find(|row| row.contains(&format!("message?id={id}"))).unwrap_or_default();
-            expect("the console's list", row, &format!(">{}</span>", label(result)))?;
-            expect("the console's list", row, &capitalized(&told.deciding().reason))?;
+            let row = row_of(&page, id);
+            if told.deciding().deciding_copy.is_some() {
+                told.check_row_of_try(row)?;
+            } else {
+                told.check_row(row)?;
+            }
+            if !told.is_copy() {
+                let by_result = format!("messages?correlation_id={correlation_id}&result={result}");
+                told.check_row(row_of(&self.console.get(&by_result).await.body, id))?;
+            }
             ensure("the list's mark of a copy", row, row.contains(">Copy<") == told.is_copy())?;
 
             let mark = if told.is_copy() { "(copy)" } else { " " };
@@ -132,7 +139,29 @@ impl Displays {
     }
 }
 
+fn row_of<'a>(page: &'a str, id: &str) -> &'a str {
+    page.split("<tr>").find(|row| row.contains(&format!("message?id={id}"))).unwrap_or_default()
+}
+
 impl Told {
+    fn check_row(&self, row: &str) -> Result<(), String> {
+        expect("the console's list", row, &format!(">{}</span>", label(self.result)))?;
+        expect("the console's list", row, &capitalized(&self.deciding().reason))
+    }
+
+    /// A try whose copy decides shows what became of itself, unless that is unknown.
+    fn check_row_of_try(&self, row: &str) -> Result<(), String> {
+        let recipient = self.deciding();
+        let own = match recipient.delivery.as_ref().map(pb::DeliveryEvent::kind) {
+            Some(pb::DeliveryEventKind::Delivered) => "Delivered",
+            Some(pb::DeliveryEventKind::Bounced) => "Not arrived",
+            _ if recipient.state() == pb::RecipientState::Accepted => "Sent",
+            _ => "Not arrived",
+        };
+        let is_right = [own, "Unknown"].iter().any(|badge| row.contains(&format!(">{badge}</span>")));
+        ensure(&format!("the row of a try that is {own}"), row, is_right)
+    }
+
     fn new(status: pb::GetStatusResponse) -> Self {
         let mut told = Self { result: name(status.result()), why: String::new(), status };
         let pb::RecipientStatus { address, reason, deciding_copy, .. } = told.deciding();
