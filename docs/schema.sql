@@ -2209,10 +2209,13 @@ CREATE TABLE postrider.withheld_bounce (
     provider text NOT NULL,
     bounce_reason text,
     code text NOT NULL,
-    cause text
+    cause text,
+    detail text
 );
 
-COMMENT ON TABLE postrider.withheld_bounce IS 'Bounces from a provider that had answered with a server error. A confirmation copies them to delivery_event.';
+COMMENT ON TABLE postrider.withheld_bounce IS 'Bounces that wait for the outcome of their attempt, or after a server error for a confirmation. Those that count then move to delivery_event.';
+
+COMMENT ON COLUMN postrider.withheld_bounce.detail IS 'Its text, while it waits for the outcome. Null while it waits for a confirmation.';
 
 ALTER TABLE ONLY postrider.alert_state
     ADD CONSTRAINT alert_state_pkey PRIMARY KEY (singleton);
@@ -2422,6 +2425,8 @@ CREATE INDEX test_email_by_provider ON postrider.test_email USING btree (provide
 CREATE INDEX unreported_oldest ON postrider.unreported USING btree (provider, sent_at);
 
 CREATE INDEX webhook_queue_due ON postrider.webhook_queue USING btree (client, due_at, "position") WHERE (due_at IS NOT NULL);
+
+CREATE INDEX withheld_bounce_awaiting_outcome ON postrider.withheld_bounce USING btree (message_id) WHERE (detail IS NOT NULL);
 
 CREATE TRIGGER erase_metadata BEFORE UPDATE OF tags ON postrider.message FOR EACH ROW WHEN ((new.tags = '{}'::text[])) EXECUTE FUNCTION postrider.erase_metadata();
 

@@ -251,6 +251,7 @@ impl Maintenance {
         loop {
             ticks.tick().await;
             self.end_waits_from_future().await;
+            self.log_failure("record withheld bounces", self.outbox.release_withheld_bounces()).await;
             self.clean_up("correct the owners of tables", self.outbox.database().correct_owners()).await;
             self.clean_up("remove old entries of the audit log", audit_log.run_once()).await;
             self.clean_up("remove old requests to test a provider", self.checks.remove_abandoned_requests()).await;

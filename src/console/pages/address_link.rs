@@ -1,8 +1,7 @@
 //! Links to the page of an address.
 
 use maud::{Html, html};
-use postrider_email::message::EmailAddress;
-use postrider_store::ERASED_ADDRESS;
+use postrider_email::message::{ERASED_ADDRESS, EmailAddress};
 
 use crate::parameters::link;
 

@@ -3,13 +3,13 @@
 use maud::{Html, html};
 use postrider_email::{
     delivery::{DeliveryEvent, EventCause, OutcomeClass, ProviderName, RecordedEvent, Skip, Status, text_after_code},
-    message::EmailAddress,
+    message::{ERASED_ADDRESS, EmailAddress},
 };
 use postrider_operations::{
     operator::MessageContent,
     status::{self, Banner, Copies, DecidingCopy, EmailResult, Fate, Headline, HistoryItem, MessageResult, Recipient},
 };
-use postrider_store::{Acceptance, ERASED_ADDRESS, HistoryEntry, HistoryKind, MessageStatus};
+use postrider_store::{Acceptance, HistoryEntry, HistoryKind, MessageStatus};
 
 use super::{content, suppressed};
 use crate::{

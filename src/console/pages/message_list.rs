@@ -5,7 +5,7 @@ use std::time::Duration;
 use maud::{Html, html};
 use postrider_email::{
     delivery::{EmailResult, Status},
-    message::MessageId,
+    message::{ERASED_ADDRESS, MessageId},
 };
 use postrider_monitoring::wording::{self, SEARCHED_FIELDS};
 use postrider_operations::{
@@ -14,7 +14,7 @@ use postrider_operations::{
     status::{Fate, Headline, confirmable_recipients},
 };
 use postrider_primitives::letter_case::fold;
-use postrider_store::{ERASED_ADDRESS, ListQuery, PageCursor, SearchText, Summary};
+use postrider_store::{ListQuery, PageCursor, SearchText, Summary};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 

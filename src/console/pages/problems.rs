@@ -1,7 +1,7 @@
 //! Shows on the overview whether email is going out, and a card for each incident, with buttons for the next steps.
 
 use maud::{Html, html};
-use postrider_email::delivery::Status;
+use postrider_email::{delivery::Status, message::ERASED_ADDRESS};
 use postrider_monitoring::problem::{self, Incident, Problem, ProblemCode, Situation, Span};
 use postrider_operations::{
     problems::PROVIDER_CODES,
@@ -9,7 +9,7 @@ use postrider_operations::{
     queues::Queue,
 };
 use postrider_shared_health::ProviderMode;
-use postrider_store::{AuditAction, ERASED_ADDRESS};
+use postrider_store::AuditAction;
 
 use super::{bulk_resend, filter, lanes, provider_mode};
 use crate::{

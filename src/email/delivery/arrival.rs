@@ -1,4 +1,4 @@
-//! Decides between a delivery and a bounce that were both reported for one recipient.
+//! Decides between a delivery and a bounce that were both reported for one attempt.
 //!
 //! **A bounce does not undo another provider's delivery.** At one provider, a permanent bounce wins whatever the times,
 //! since a delivery and a bounce can be stamped by different clocks. A temporary bounce wins only if it is later and has
@@ -8,9 +8,8 @@
 use std::collections::BTreeSet;
 
 use super::{DeliveryEventKind, ProviderName, RecordedEvent};
-use crate::message::RecipientIndex;
 
-/// What the reports about a recipient show, worst first.
+/// What the reports about an attempt show, worst first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Arrival {
     Bounced,
@@ -19,11 +18,10 @@ pub(super) enum Arrival {
     Delivered,
 }
 
-/// Weighs the events of a recipient; `None` if none is a delivery or a bounce. Their order does not matter.
-pub(super) fn arrival(events: &[RecordedEvent], recipient: RecipientIndex) -> Option<Arrival> {
-    let events = Vec::from_iter(events.iter().filter(|recorded| recorded.recipient_index == Some(recipient)));
+/// Weighs the events; `None` if none is a delivery or a bounce. Their order does not matter.
+pub(super) fn arrival(events: &[&RecordedEvent]) -> Option<Arrival> {
     let providers = BTreeSet::from_iter(events.iter().map(|recorded| &recorded.event.provider));
-    providers.into_iter().filter_map(|provider| arrival_at(provider, &events)).max()
+    providers.into_iter().filter_map(|provider| arrival_at(provider, events)).max()
 }
 
 fn arrival_at(provider: &ProviderName, events: &[&RecordedEvent]) -> Option<Arrival> {
@@ -60,7 +58,10 @@ mod tests {
     use time::{Duration, OffsetDateTime};
 
     use super::{Arrival::*, *};
-    use crate::delivery::{Bounce, BounceReason, DeliveryEvent, latest_event};
+    use crate::{
+        delivery::{Bounce, BounceReason, DeliveryEvent, History, Reach, reach::tests::steps},
+        message::RecipientIndex,
+    };
 
     /// Each event is a provider, a kind, and the second in which it happened. A bounce is "permanent", "temporary" with a
     /// reply, "silent" without one, or "other" if it says that another address does not exist.
@@ -127,19 +128,23 @@ mod tests {
                 if step == events.len() {
                     events.reverse();
                 }
-                assert_eq!(arrival(&events, RecipientIndex(0)), *expected, "{words:?}");
-                assert_eq!(arrival(&events, RecipientIndex(1)), None);
+                assert_eq!(arrival(&Vec::from_iter(&events)), *expected, "{words:?}");
             }
         }
     }
 
-    /// The fate follows the latest event. It may show a bounce that the result overrules, but never the reverse.
+    /// The fate follows the latest report. It may show a bounce that the result overrules, but never the reverse.
     #[test]
-    fn the_latest_event_is_a_bounce_unless_a_delivery_stands() {
+    fn the_latest_report_is_a_bounce_unless_a_delivery_stands() {
+        let (entries, _) = steps("a:accepted");
         for (words, _) in EXAMPLES.iter().filter(|(_, arrival)| matches!(arrival, Some(Bounced | Disputed))) {
-            let events = Vec::from_iter(words.iter().map(event));
-            let latest = latest_event(&events, RecipientIndex(0)).map(|event| event.kind);
+            let reports = Vec::from_iter(words.iter().map(event));
+            let reports =
+                Vec::from_iter(reports.into_iter().map(|it| RecordedEvent { received_at: entries[0].at, ..it }));
+            let history = History { entries: &entries, reports: &reports, recipient_count: 2 };
+            let latest = history.latest_report(RecipientIndex(0)).map(|event| event.kind);
             assert_eq!(latest, Some(DeliveryEventKind::Bounced), "{words:?}");
+            assert_eq!(history.reach(RecipientIndex(1)), Reach::No);
         }
     }
 }

@@ -19,7 +19,10 @@ use time::{OffsetDateTime, macros::datetime};
 
 use super::{
     CancelCause, EndReason, History, HistoryEntry, HistoryKind, LastAttempt, Next, OutcomeClass, OutcomeScope,
-    ProviderName, ReclaimFacts, Settlement, Status, StoredMessage, Verdict, WaitReason, reclaim,
+    ProviderName, ReclaimFacts, Settlement, Status, StoredMessage, Verdict, WaitReason,
+    attribution::{Reply, StoredAttempt},
+    reach::{Proof, RecipientHistory},
+    reclaim,
 };
 use crate::message::{RecipientIndex, UnknownOutcome};
 
@@ -45,6 +48,8 @@ pub enum Event<'a> {
     Reclaimed(Reclaim<'a>),
     /// Providers have reported on it.
     Reported(PartialReports),
+    /// A bounce waits for the outcome of the attempt in progress.
+    BounceWithheld,
     /// An operator says in this text that it was sent.
     Confirmed(&'a str),
     Canceled(Canceler),
@@ -145,6 +150,7 @@ impl StoredMessage {
             Event::Unreadable { token } => self.fail_unreadable(token, now),
             Event::Reclaimed(claim) => self.reclaim(claim, now),
             Event::Reported(partial) => self.settle_reports(partial, now),
+            Event::BounceWithheld => self.list_open_recipients(),
             Event::Confirmed(text) => self.confirm(text, now),
             Event::Canceled(by) => self.cancel(by, now),
             Event::AutomaticCopyCanceled => self.cancel_automatic_copy(now),
@@ -421,12 +427,20 @@ impl StoredMessage {
     /// Whether reports show that a provider has the email for all these recipients, if the reply to the attempt in
     /// progress is lost.
     pub fn is_reported(&self, recipients: &[RecipientIndex]) -> bool {
-        let interrupted = self.interrupted_attempt();
-        recipients.iter().all(|one| self.history().proof(*one, interrupted.as_ref(), self.current_call()).is_some())
+        let current = self.interrupted_attempt();
+        recipients.iter().all(|one| self.proof(*one, current.as_ref(), Reply::Lost).is_some())
     }
 
-    fn current_call(&self) -> Option<(&ProviderName, OffsetDateTime)> {
-        self.row.provider.as_ref().zip(self.row.begun_at)
+    /// `current` is the attempt in progress, and `reply` what is known of its reply.
+    fn proof<'a>(&'a self, to: RecipientIndex, current: Option<&'a HistoryEntry>, reply: Reply) -> Option<Proof<'a>> {
+        RecipientHistory::new(self.history(), to, current.map(|entry| StoredAttempt { entry, reply })).proof()
+    }
+
+    /// A row that lists its open recipients is not settled as an ordinary email. So the end of its round passes here,
+    /// where the store looks at the withheld bounce again.
+    fn list_open_recipients(&mut self) -> Result<(), Unchanged> {
+        self.row.open_recipients = Some(self.open());
+        Ok(())
     }
 
     /// A report which shows that a provider has the email is a late acceptance by that provider.
@@ -434,11 +448,11 @@ impl StoredMessage {
         if self.row.status.is_finished() || self.reports.is_empty() {
             return Err(Unchanged::NothingNew);
         }
+        let current = self.interrupted_attempt();
         // While its lease lasts, the outcome of an attempt may still come.
-        let interrupted = self.interrupted_attempt().filter(|_| self.row.due_at.is_some_and(|end| end <= now));
+        let reply = if self.row.due_at.is_some_and(|end| end <= now) { Reply::Lost } else { Reply::Awaited };
         let open = self.open();
-        let proof =
-            |one: &RecipientIndex| Some((*one, self.history().proof(*one, interrupted.as_ref(), self.current_call())?));
+        let proof = |one: &RecipientIndex| Some((*one, self.proof(*one, current.as_ref(), reply)?));
         let mut proven = Vec::from_iter(open.iter().filter_map(proof));
         let has_no_retry = self.row.status.is_failed() || (self.row.attempts == 0 && self.row.begun_at.is_none());
         let may_settle = proven.len() == open.len() || has_no_retry || partial == PartialReports::Settle;
@@ -448,14 +462,21 @@ impl StoredMessage {
 
         let detail = "a delivery event shows that the provider has the email";
         let verdict = Verdict::new(OutcomeClass::Accepted, OutcomeScope::Recipient, HistoryEntry::REPORTED, detail);
-        let round = proven.iter().map(|(_, proof)| proof.round).max();
-        proven.sort_by(|(_, one), (_, other)| one.provider.cmp(&other.provider));
-        let by_provider = proven.chunk_by(|(_, one), (_, other)| one.provider == other.provider).filter_map(|proven| {
-            let (_, last) = proven.iter().max_by_key(|(_, proof)| proof.received_at)?;
-            let recipients = Vec::from_iter(proven.iter().map(|(recipient, _)| *recipient));
-            let entry = HistoryEntry::with_verdict(HistoryKind::LateOutcome, last.received_at, &recipients, &verdict);
-            Some(HistoryEntry { provider: Some(last.provider.clone()), round, duration: Some(Duration::ZERO), ..entry })
-        });
+        let round = proven.iter().map(|(_, proof)| proof.attempt.round.unwrap_or(0)).max();
+        proven.sort_by_key(|(_, proof)| proof.provider());
+        let by_provider =
+            proven.chunk_by(|(_, one), (_, other)| one.provider() == other.provider()).filter_map(|proven| {
+                let (_, last) = proven.iter().max_by_key(|(_, proof)| proof.report.received_at)?;
+                let recipients = Vec::from_iter(proven.iter().map(|(recipient, _)| *recipient));
+                let at = last.report.received_at;
+                let entry = HistoryEntry::with_verdict(HistoryKind::LateOutcome, at, &recipients, &verdict);
+                Some(HistoryEntry {
+                    provider: Some(last.provider().clone()),
+                    round,
+                    duration: Some(Duration::ZERO),
+                    ..entry
+                })
+            });
         self.add_late(by_provider.collect(), now);
         Ok(())
     }

@@ -143,6 +143,11 @@ impl HistoryEntry {
         self.kind == HistoryKind::LateOutcome && self.provider.is_none() && self.class == Some(OutcomeClass::Accepted)
     }
 
+    /// Whether it closes recipients because a report shows that a provider has the email. It is no attempt.
+    pub(super) fn is_acceptance_by_report(&self) -> bool {
+        self.kind == HistoryKind::LateOutcome && self.code.as_deref() == Some(Self::REPORTED)
+    }
+
     /// Whether the message itself was canceled, and not only its automatic copy.
     pub fn is_cancellation(&self) -> bool {
         self.kind == HistoryKind::Canceled && self.cancel_cause != Some(CancelCause::AutomaticCopy)

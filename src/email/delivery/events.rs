@@ -7,7 +7,7 @@ use postrider_primitives::named_enum;
 use time::OffsetDateTime;
 
 use super::ProviderName;
-use crate::message::{EmailAddress, MessageId, RecipientIndex, address_key};
+use crate::message::{ERASED_ADDRESS, EmailAddress, MessageId, RecipientIndex, address_key};
 
 named_enum! {
     /// What became of an email.
@@ -156,6 +156,15 @@ pub struct RecordedEvent {
 }
 
 impl RecordedEvent {
+    pub fn is_bounce(&self) -> bool {
+        self.event.kind == DeliveryEventKind::Bounced
+    }
+
+    /// Whether it is a permanent bounce which says that the recipient's address does not exist.
+    pub(super) fn denies_address(&self) -> bool {
+        self.is_permanent_bounce() && self.event.bounce.is_some_and(|it| it.reason == BounceReason::NoSuchAddress)
+    }
+
     /// Whether it is a permanent bounce of the recipient itself. That overrules its provider's deliveries.
     pub fn is_permanent_bounce(&self) -> bool {
         self.event.bounce.is_some_and(|bounce| bounce.permanent) && !self.is_about_other_address
@@ -171,7 +180,8 @@ impl DeliveryEvent {
     }
 
     /// The index of the event's recipient among the recipients of the message. An event that names no recipient matches
-    /// only if the message has exactly one.
+    /// only if the message has exactly one. An address that the message lacks is that of its erased recipient, if it has
+    /// exactly one.
     pub fn find_recipient(&self, recipients: &[String]) -> Option<usize> {
         let Some(address) = &self.recipient else {
             return if recipients.len() == 1 { Some(0) } else { None };
@@ -182,24 +192,20 @@ impl DeliveryEvent {
 
         // Some providers report addresses in lower case.
         let key = address.key();
-        recipients.iter().position(|recipient| address_key(recipient) == key)
+        let mut erased = (0..recipients.len()).filter(|index| recipients[*index] == ERASED_ADDRESS);
+        let found = recipients.iter().position(|recipient| address_key(recipient) == key);
+        found.or_else(|| erased.next().filter(|_| erased.next().is_none()))
     }
 }
 
-/// The latest event of a recipient, regardless of the order in which the events arrived.
+/// The latest of these events, regardless of the order in which they arrived.
 ///
 /// Providers' timestamps are too coarse to sort by alone, so events are sorted by stage first: a delay, then a delivery
 /// or a bounce, then a complaint or an unsubscribe. Within a stage the event that may be later wins, and on a tie a
-/// bounce or a complaint wins. But a delivery loses to a permanent bounce of the same provider, whatever the times. The
-/// view `outbox` sorts in the same way.
-pub fn latest_event(events: &[RecordedEvent], recipient: RecipientIndex) -> Option<&DeliveryEvent> {
+/// bounce or a complaint wins.
+pub(super) fn latest_event<'a>(events: impl Iterator<Item = &'a DeliveryEvent>) -> Option<&'a DeliveryEvent> {
     use DeliveryEventKind::{Bounced, Complained, Delayed, Delivered, Unsubscribed};
-    let recipient_events = events.iter().filter(|recorded| recorded.recipient_index == Some(recipient));
-    let permanent_bounces = Vec::from_iter(recipient_events.clone().filter(|recorded| recorded.is_permanent_bounce()));
-    let is_overruled = |event: &DeliveryEvent| {
-        event.kind == Delivered && permanent_bounces.iter().any(|bounce| bounce.event.provider == event.provider)
-    };
-    recipient_events.map(|recorded| &recorded.event).filter(|event| !is_overruled(event)).max_by_key(|event| {
+    events.max_by_key(|event| {
         let stage = match event.kind {
             Delayed => 0,
             Delivered | Bounced => 1,

@@ -4,6 +4,7 @@
 //! pure: no clock, no database, no provider.
 
 mod arrival;
+mod attribution;
 mod cause;
 mod change;
 mod check;
@@ -11,6 +12,7 @@ mod copy_limit;
 mod email_result;
 mod entry;
 mod events;
+mod history;
 mod lane;
 mod mailbox_deferral;
 mod outcome;
@@ -18,6 +20,7 @@ mod quick_retry;
 mod reach;
 mod recipient;
 mod refusal;
+mod report_use;
 mod retry;
 mod round;
 mod settlement;
@@ -38,18 +41,19 @@ pub use copy_limit::{ChainFacts, CopyLimit, HoldBack, PossibleCopies, PossibleCo
 pub use email_result::EmailResult;
 pub use entry::{CancelCause, HistoryEntry, HistoryKind};
 pub use events::{
-    Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, RecordedEvent,
-    SuppressionReason, latest_event,
+    Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, RecordedEvent, SuppressionReason,
 };
+pub use history::{Handover, History, KEY_REUSED};
 pub use lane::{Lane, LaneId};
 pub use mailbox_deferral::is_mailbox_deferral;
 pub use outcome::{
     Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict, one_line, text_after_code,
 };
 pub use postrider_config::Growth;
-pub use reach::{Doubt, Handover, History, KEY_REUSED, Reach, ReportUse};
-pub use recipient::{RecipientState, RecordedVerdict, latest_verdicts};
+pub use reach::{Doubt, Reach};
+pub use recipient::{RecipientOutcome, RecipientState};
 pub use refusal::refusal;
+pub use report_use::ReportUse;
 pub use retry::RetryPolicy;
 pub use round::{
     Attempt, BlockReason, Conclusion, DemotionKey, DemotionWait, LimitDemand, Round, Skip, SkipEnd, unknown_since,

@@ -206,7 +206,8 @@ impl Verdict {
     }
 
     /// Whether its attempt counts for the [`CopyLimit`](super::CopyLimit). A relay's 4xx means "not sent", so the
-    /// result is not unknown. But some relays queue the email and then fail.
+    /// result is not unknown. But some relays queue the email and then fail. The limit bounds the worst case, so it asks
+    /// about one reply, and not whether the recipient [has the email](super::Reach).
     pub(super) fn is_possible_copy(&self) -> bool {
         self.may_have_sent() || self.is_unclear_after_content
     }

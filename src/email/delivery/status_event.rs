@@ -3,7 +3,7 @@
 use postrider_primitives::named_enum;
 use time::OffsetDateTime;
 
-use super::{ProviderName, RecipientState, RecordedVerdict, Status, Verdict, latest_verdicts};
+use super::{History, ProviderName, RecipientOutcome, RecipientState, Status, Verdict};
 
 /// An event includes the text of the provider's reply for at most this many recipients. With more, the event might not
 /// fit into an API response.
@@ -55,34 +55,27 @@ pub struct RecipientResult {
     pub state: RecipientState,
     /// The verdict from which the state follows.
     pub verdict: Option<Verdict>,
-    /// The provider that gave the verdict.
+    /// As in [`RecipientOutcome`].
     pub provider: Option<ProviderName>,
 }
 
-/// The result of each recipient of a message that ended with `status`. `history` has the verdicts up to that end,
-/// oldest first. If there are more than 100 recipients, the text of the provider's reply is included only for the first
-/// 100 that were not accepted.
-pub fn recipient_results<'a>(
-    addresses: Vec<String>,
-    status: Status,
-    history: impl Iterator<Item = RecordedVerdict<'a>>,
-) -> Vec<RecipientResult> {
-    let latest = latest_verdicts(addresses.len(), history);
+/// The result of each recipient of a message that ended with `status`, from its history up to that end. If there are
+/// more than 100 recipients, the text of the provider's reply is included only for the first 100 that were not accepted.
+pub fn recipient_results(addresses: Vec<String>, status: Status, history: History<'_>) -> Vec<RecipientResult> {
     let exceeds_detail_limit = addresses.len() > MAX_RECIPIENTS_WITH_DETAIL;
     let mut details_left = MAX_RECIPIENTS_WITH_DETAIL;
 
     let mut results = Vec::with_capacity(addresses.len());
-    for (address, recorded) in addresses.into_iter().zip(latest) {
-        let state = RecipientState::from_verdict(recorded.map(|recorded| recorded.verdict), status);
-        let mut result = RecipientResult { address, state, verdict: None, provider: None };
-        if let Some(RecordedVerdict { verdict, provider, .. }) = recorded {
+    for (address, outcome) in addresses.into_iter().zip(history.outcomes(status)) {
+        let RecipientOutcome { state, provider, .. } = outcome;
+        let mut result = RecipientResult { address, state, verdict: None, provider: provider.cloned() };
+        if let Some(verdict) = outcome.verdict {
             let mut detail = "";
             if details_left > 0 && (!exceeds_detail_limit || state != RecipientState::Accepted) {
                 details_left -= 1;
                 detail = &verdict.detail;
             }
             result.verdict = Some(Verdict::new(verdict.class, verdict.scope, &verdict.code, detail));
-            result.provider = provider.cloned();
         }
         results.push(result);
     }

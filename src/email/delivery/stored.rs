@@ -6,8 +6,8 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use super::{
-    BlockReason, DeliveryState, History, HistoryEntry, HistoryKind, OutcomeClass, PossibleCopies, ProviderName,
-    RecordedEvent, Skip, Status,
+    BlockReason, DeliveryState, History, HistoryEntry, OutcomeClass, PossibleCopies, ProviderName, RecordedEvent, Skip,
+    Status,
 };
 use crate::message::{RecipientIndex, UnknownOutcome};
 
@@ -110,13 +110,6 @@ impl StoredMessage {
     /// Whether it is a sign-in code or a reset whose longest wait is over. It would only alarm its recipient.
     pub fn is_too_old(&self, now: OffsetDateTime) -> bool {
         self.is_sensitive && self.row.give_up_at <= now
-    }
-}
-
-impl History<'_> {
-    /// Changes whenever anything but an attempt happens to the message, such as a retry or a cancellation.
-    pub fn revision(self) -> usize {
-        self.entries.iter().filter(|entry| entry.kind != HistoryKind::Attempt).count()
     }
 }
 

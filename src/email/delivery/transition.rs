@@ -149,7 +149,9 @@ pub enum EndReason {
     NoRoundLeft,
 }
 
-/// Whether the message was sent to any recipient.
+/// What the replies say about the message as a whole. This is not the question of [`Reach`](super::Reach): it decides
+/// the status and what `HOLD` forbids, for which neither a server error nor a bounce counts. A dispatcher asks it from
+/// the row alone, without reading the history.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Sent {
     No,

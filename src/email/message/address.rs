@@ -8,6 +8,9 @@ use unicode_normalization::UnicodeNormalization;
 /// limit of 64 octets for a local part is left to the provider, since reply tokens exceed it.
 const MAX_ADDRESS_BYTES: usize = 254;
 
+/// Replaces an erased address. Nobody can own an address under `.invalid` (RFC 2606, section 2).
+pub const ERASED_ADDRESS: &str = "erased@erased.invalid";
+
 /// A valid email address: the local part as given, the domain as lowercase A-labels (ASCII, with Punycode for
 /// international names).
 ///

@@ -32,7 +32,7 @@ pub use postrider_config::UnknownOutcome;
 use postrider_primitives::named_enum;
 use time::OffsetDateTime;
 
-pub use address::{AddressError, EmailAddress, Mailbox, address_key, may_hold_address, quoted};
+pub use address::{AddressError, ERASED_ADDRESS, EmailAddress, Mailbox, address_key, may_hold_address, quoted};
 pub use attachment::{Attachment, EMAIL_TYPE, MediaType, default_name, safe_filename, split_extension};
 pub(crate) use attachment::{
     FALLBACK_NAME, MAX_FILENAME_BYTES, bare_content_id, file_name, is_content_id, is_direction_bracket,

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use postrider_email::{
     delivery::{DeliveryEvent, Reach, Status},
-    message::{EmailAddress, MessageId, RecipientIndex, address_key},
+    message::{ERASED_ADDRESS, EmailAddress, MessageId, RecipientIndex, address_key},
 };
 use postrider_primitives::letter_case::fold;
-use postrider_store::{ERASED_ADDRESS, ListQuery, Listed, MessageStatus, SearchText, Summary};
+use postrider_store::{ListQuery, Listed, MessageStatus, SearchText, Summary};
 
 use super::matching::Comparison;
 use crate::status::{

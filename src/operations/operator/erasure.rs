@@ -8,9 +8,9 @@
 
 use std::collections::BTreeSet;
 
-use postrider_email::message::{EmailAddress, MessageId, address_key};
+use postrider_email::message::{ERASED_ADDRESS, EmailAddress, MessageId, address_key};
 use postrider_primitives::{boxed, sha256};
-use postrider_store::{Actor, AuditAction, AuditTarget, ERASED_ADDRESS, ErasureMode, Filter, ListQuery, PageCursor};
+use postrider_store::{Actor, AuditAction, AuditTarget, ErasureMode, Filter, ListQuery, PageCursor};
 
 use super::{
     Error, MAX_PAGE_SIZE, Operator, Selection,

@@ -6,7 +6,7 @@ use postrider_shared_health::registry::ProviderRegistry;
 use postrider_store::MessageStatus;
 use time::OffsetDateTime;
 
-use super::{ProviderAnswer, ProviderAnswers, WaitCause, is_scheduled, provider_answers::last_reply};
+use super::{ProviderAnswer, ProviderAnswers, WaitCause, provider_answers::last_reply};
 
 /// Why no provider takes a message. No `Debug`, since a reply may have an address.
 pub struct Banner {
@@ -23,8 +23,7 @@ impl Banner {
     pub(crate) fn of(message: &MessageStatus, registry: &ProviderRegistry, now: OffsetDateTime) -> Option<Self> {
         let all = ProviderAnswers::new(message, registry, now);
         let answers = &all.answers;
-        let is_waiting =
-            matches!(message.status, Status::NotYetSent | Status::RequiredResend) && !is_scheduled(message, now);
+        let is_waiting = matches!(message.status, Status::NotYetSent | Status::RequiredResend) && !message.is_scheduled;
         let has_other_reason =
             message.is_paused || message.is_restored || message.lacks_dispatcher || message.content_fault.is_some();
         let main = answers.iter().min_by_key(|answer| answer.cause);

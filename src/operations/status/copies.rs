@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use postrider_email::{
-    delivery::{CancelCause, DeliveryEvent, DeliveryEventKind, EmailResult, latest_event},
-    message::{EmailAddress, MessageId, RecipientIndex},
+    delivery::{CancelCause, DeliveryEvent, DeliveryEventKind, EmailResult},
+    message::{ERASED_ADDRESS, EmailAddress, MessageId, RecipientIndex},
 };
-use postrider_store::{CopyLinks, ERASED_ADDRESS, MessageStatus, Outbox, StoreError};
+use postrider_store::{CopyLinks, MessageStatus, Outbox, StoreError};
 
 use super::Departure;
 use super::result::{
@@ -170,9 +170,11 @@ pub(crate) fn blocking_bounce(
     if events.any(|recorded| recorded.event.kind == DeliveryEventKind::Delivered) {
         return Err("it was reported as delivered");
     }
-    latest_event(&message.delivery_events, recipient)
+    message
+        .history()
+        .latest_report(recipient)
         .filter(|event| event.kind == DeliveryEventKind::Bounced && event.cause.is_some())
-        .ok_or("a later event does not blame the provider")
+        .ok_or("another attempt has sent it, or a later event does not blame the provider")
 }
 
 /// The recipients that the job has yet to deal with, except those of sensitive emails, which get no copy.

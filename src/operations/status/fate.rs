@@ -1,4 +1,6 @@
-//! Decides what has become of an email for each recipient, and why. The result builds on this.
+//! Names the last thing that has happened to an email for each recipient, and words its reason. Whether the recipient has
+//! the email is another question: a canceled one may have arrived. [`Reach`] answers that, and overrules the fate in the
+//! result.
 
 use postrider_email::{
     delivery::{

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use postrider_email::message::EmailAddress;
-use postrider_store::{ERASED_ADDRESS, MessageStatus};
+use postrider_email::message::{ERASED_ADDRESS, EmailAddress};
+use postrider_store::MessageStatus;
 
 use super::{Disclosure, EmailResult, MessageResult};
 

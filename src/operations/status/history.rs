@@ -1,11 +1,8 @@
 //! The history and the recipients of a message, as callers and operators see them.
 
 use postrider_email::{
-    delivery::{
-        DeliveryEvent, ProviderName, RecipientState, RecordedEvent, RecordedVerdict, SUPPRESSED, Verdict, latest_event,
-        latest_verdicts,
-    },
-    message::{EmailAddress, RecipientIndex},
+    delivery::{DeliveryEvent, ProviderName, RecipientOutcome, RecipientState, RecordedEvent, SUPPRESSED, Verdict},
+    message::EmailAddress,
 };
 use postrider_store::{HISTORY_ENDS, HistoryEntry, HistoryKind, MessageStatus};
 
@@ -27,7 +24,7 @@ pub struct Recipient<'a> {
     pub provider: Option<&'a ProviderName>,
     /// Whether only an operator says that it was sent.
     pub is_confirmed: bool,
-    /// The latest delivery event for this recipient.
+    /// The latest delivery event for this recipient that its result has not overruled.
     pub delivery: Option<&'a DeliveryEvent>,
 }
 
@@ -71,31 +68,11 @@ pub fn history(entries: Vec<HistoryEntry>, delivery_events: Vec<RecordedEvent>) 
 
 /// The recipients in the order to, cc, bcc.
 pub fn recipients(message: &MessageStatus) -> Vec<Recipient<'_>> {
-    let verdicts = message.events.iter().flat_map(|entry| {
-        entry.verdicts.iter().map(|(recipient, verdict)| RecordedVerdict {
-            recipient: *recipient,
-            verdict,
-            provider: entry.provider.as_ref(),
-            // A restore must not hide which provider was asked last, and what it answered.
-            is_late: entry.kind == HistoryKind::LateOutcome || entry.is_restore(),
-        })
+    let history = message.history();
+    let all = message.recipients.iter().zip(history.outcomes(message.status)).zip(history.recipients());
+    let recipients = all.map(|((address, outcome), index)| {
+        let RecipientOutcome { state, verdict, provider, is_confirmed } = outcome;
+        Recipient { address, state, verdict, provider, is_confirmed, delivery: history.latest_report(index) }
     });
-    let latest = latest_verdicts(message.recipients.len(), verdicts);
-
-    let mut recipients = Vec::with_capacity(message.recipients.len());
-    for ((address, recorded), index) in message.recipients.iter().zip(latest).zip(0..) {
-        let verdict = recorded.map(|recorded| recorded.verdict);
-        let confirmation =
-            message.history().handover(RecipientIndex(index)).filter(|handover| handover.is_confirmation);
-        recipients.push(Recipient {
-            address,
-            state: RecipientState::from_verdict(verdict, message.status),
-            verdict,
-            provider: confirmation
-                .map_or(recorded.and_then(|recorded| recorded.provider), |handover| handover.provider),
-            is_confirmed: confirmation.is_some(),
-            delivery: latest_event(&message.delivery_events, RecipientIndex(index)),
-        });
-    }
-    recipients
+    recipients.collect()
 }

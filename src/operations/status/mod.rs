@@ -34,7 +34,6 @@ pub use fate::{Fate, RecipientFate, recipient_fates};
 pub use headline::Headline;
 pub(crate) use history::sending_provider;
 pub use history::{HistoryItem, Recipient, history, recipients};
-pub use pending_reason::is_scheduled;
 pub use postrider_email::delivery::EmailResult;
 pub(crate) use provider_answers::{ProviderAnswer, ProviderAnswers, WaitCause};
 pub use result::{DecidingCopy, MessageResult, RecipientEmailResult};

@@ -13,7 +13,7 @@ use postrider_shared_health::{registry::ProviderRegistry, skip_text};
 use postrider_store::MessageStatus;
 use time::OffsetDateTime;
 
-use super::{ProviderAnswers, Recipient, has_expired, recipients, unsent::has_unconfirmed_recipient};
+use super::{ProviderAnswers, Recipient, has_expired, recipients};
 
 /// Describes what the message is waiting for; `None` once it is finished.
 pub(super) fn pending_reason(
@@ -31,7 +31,7 @@ pub(super) fn pending_reason(
         }
         Status::FailedNotRetryable => Some(format!("manual action: {}", rejection_text(message))),
         Status::FailedRetriesExhausted if has_expired(message) => {
-            let when = if has_unconfirmed_recipient(message) {
+            let when = if !message.history().unconfirmed().is_empty() {
                 "before a provider confirmed it for everybody"
             } else {
                 "before it was sent to everybody"
@@ -118,7 +118,7 @@ fn waiting_for_dispatcher(message: &MessageStatus, registry: &ProviderRegistry, 
     }
     let answers = ProviderAnswers::new(message, registry, now);
     let waits_for_turn = reasons.is_empty() && !answers.finds_no_provider && message.content_fault.is_none();
-    if !is_scheduled(message, now) {
+    if !message.is_scheduled {
         match answers.all_failing() {
             Some(text) => reasons.push(format!("providers {text}")),
             None => reasons.extend(answers.answers.into_iter().map(|answer| answer.text)),
@@ -128,24 +128,18 @@ fn waiting_for_dispatcher(message: &MessageStatus, registry: &ProviderRegistry, 
         reasons.push(format!("its content, which could not be read{}", fault.cause_text()));
     }
     if let Some(due_at) = future_due_at {
-        reasons.push(due_text(message, due_at, now));
+        reasons.push(due_text(message, due_at));
     } else if waits_for_turn {
         reasons.push(registry.turn_text(&message.chain));
     }
     reasons.join("; ")
 }
 
-/// Whether the message waits for its `send_at`.
-pub fn is_scheduled(message: &MessageStatus, now: OffsetDateTime) -> bool {
-    let is_untried = message.status == Status::NotYetSent && message.skipped.is_empty();
-    is_untried && message.content_fault.is_none() && message.due_at.is_some_and(|due_at| due_at > now)
-}
-
-fn due_text(message: &MessageStatus, due: OffsetDateTime, now: OffsetDateTime) -> String {
+fn due_text(message: &MessageStatus, due: OffsetDateTime) -> String {
     let at = rfc3339::rounded_up(due);
     match message.content_fault {
         Some(_) => format!("the next try is at {at}"),
-        None if is_scheduled(message, now) => format!("its scheduled time, {at}"),
+        None if message.is_scheduled => format!("its scheduled time, {at}"),
         None => format!("round {} at {at}", message.rounds + 1),
     }
 }
@@ -188,6 +182,7 @@ pub(crate) mod tests {
             provider: provider.map(ProviderName::new),
             chain: "default".into(),
             is_paused: false,
+            is_scheduled: status == Status::NotYetSent && due_at > NOW,
             lacks_dispatcher: false,
             is_restored: false,
             content_fault: None,

@@ -136,6 +136,8 @@ pub(crate) fn own_results(message: &MessageStatus) -> Vec<(Fate, RecipientEmailR
             {
                 (EmailResult::Pending, fate.reason)
             }
+            // A report shows that a provider has it, although the message was canceled or has expired.
+            (EmailResult::NotArrived | EmailResult::Unknown, Reach::Accepted) => (EmailResult::Sent, ""),
             // This status has its own reason, such as an answer that was not understood.
             (EmailResult::Unknown, _) => (EmailResult::Unknown, fate.reason),
             (_, Reach::Maybe(doubt)) => (EmailResult::Unknown, doubt_reason(message, doubt, fate.fate)),
@@ -151,9 +153,10 @@ fn doubt_reason(message: &MessageStatus, doubt: Doubt, fate: Fate) -> &'static s
         (Doubt::LostReply, _) => lost_reply_reason(message, fate),
         (Doubt::ServerError, Fate::Canceled) => "it was canceled after a server error, so it may have been sent",
         (Doubt::ServerError, Fate::Bounced) => {
-            "it bounced, but another provider may have sent it despite a server error"
+            "it bounced, but another attempt may have sent it despite a server error"
         }
         (Doubt::ServerError, _) => "a provider answered with a server error, so it may have been sent",
+        (Doubt::UnclearBounce, _) => "a bounce was reported, which may be about an attempt that was refused",
         (Doubt::Disputed, _) => "it was reported both as delivered and as bounced",
         (Doubt::UnnamedBounce, _) => "it bounced for a recipient whom the provider did not name",
     }

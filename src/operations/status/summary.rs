@@ -12,7 +12,7 @@ use postrider_store::{HistoryEntry, HistoryKind, MessageStatus};
 
 use super::{
     EmailResult, MessageResult, Recipient, fate::bounce_reason, is_resolved_failure, possibly_reached, recipient_fates,
-    recipients, unsent::has_unconfirmed_recipient, was_canceled_for_copy,
+    recipients, was_canceled_for_copy,
 };
 
 /// How many characters of a provider's reply the sentence quotes. The history has all of it.
@@ -129,7 +129,7 @@ fn describe_not_sent(
         (Status::Canceled | Status::Expired, _) if has_server_error => {
             format!("{ending} after a server error, so it may have been sent")
         }
-        (Status::Canceled | Status::Expired, _) if has_unconfirmed_recipient(message) => {
+        (Status::Canceled | Status::Expired, _) if !history.unconfirmed().is_empty() => {
             format!("{ending}, but it may have been sent")
         }
         (Status::Canceled | Status::Expired, _) if result.result == EmailResult::Unknown => {

@@ -8,7 +8,8 @@ use postrider_store::{CopyLinks, HistoryEntry, HistoryKind, MessageStatus};
 
 use super::{EmailResult, MessageResult, Recipient, recipients, result::own_results};
 
-/// Whether the recipient gets nothing unless an operator acts.
+/// Whether Postrider has stopped trying, and no provider has accepted the recipient. It may have the email all the same,
+/// so whoever sends it again also asks [`History::may_have`](delivery::History::may_have).
 pub fn is_unsent(message: &MessageStatus, recipient: &Recipient<'_>) -> bool {
     recipient.state != RecipientState::Accepted
         && !message.status.is_queued()
@@ -21,12 +22,6 @@ pub fn possibly_reached(message: &MessageStatus) -> Vec<RecipientIndex> {
     all.filter(|(_, (_, own))| matches!(own.result, EmailResult::Unknown | EmailResult::Sent | EmailResult::Delivered))
         .map(|(index, _)| index)
         .collect()
-}
-
-/// Whether the message may have reached a recipient although no provider has accepted it for that one.
-pub(super) fn has_unconfirmed_recipient(message: &MessageStatus) -> bool {
-    let unaccepted = unaccepted_indexes(message);
-    possibly_reached(message).iter().any(|index| unaccepted.contains(index))
 }
 
 /// Whether the message has failed, but a retry could only make duplicates: each recipient whom no provider has accepted

@@ -9,7 +9,7 @@ use postrider_email::{
     policy::EmailRequest,
 };
 use postrider_intake::{self as intake, Caller, IntakeResult, Protocol, RefusedCall};
-use postrider_operations::status::{EmailResult, is_scheduled};
+use postrider_operations::status::EmailResult;
 use postrider_proto::{may_have_been_sent, v1 as pb, v1::email_service_server::EmailService};
 use prost::Message as _;
 use tonic::{Code, Request, Response, Status};
@@ -62,7 +62,7 @@ impl EmailService for EmailApi {
         let message = message.ok_or_else(|| self.context.not_found(&client, id))?;
         let now = self.context.store.outbox.clock().now();
         tracing::Span::current().record("postrider.correlation_id", message.correlation_id.as_str());
-        let is_scheduled = is_scheduled(&message, now);
+        let is_scheduled = message.is_scheduled;
         let result = self.context.statuses.result(&message).await.or_status()?;
         let mut response = Response::new(self.context.status_response(id, message, result, now));
         if is_scheduled {

@@ -1,11 +1,11 @@
 //! Removes old entries and erased addresses from the audit log.
 
 use postrider_config as config;
-use postrider_email::message::EmailAddress;
+use postrider_email::message::{ERASED_ADDRESS, EmailAddress};
 use postrider_primitives::boxed;
 
 use super::{AuditKey, AuditLog};
-use crate::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, day::Day};
+use crate::{StoreError, address_pattern::AddressPattern, day::Day};
 
 /// Removes entries past their retention. Any number of processes may run it concurrently.
 pub struct AuditRetention {

@@ -6,7 +6,7 @@ use postrider_email::{
         BounceReason, DeliveryEventKind, IncomingEvent, ProviderName, TestAddresses, Verdict, is_mailbox_deferral,
         one_line, text_after_code,
     },
-    message::{EmailAddress, MessageId},
+    message::{ERASED_ADDRESS, EmailAddress, MessageId},
 };
 use postrider_primitives::boxed;
 use postrider_shared_health::FailureKind;
@@ -14,7 +14,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::CheckStore;
-use crate::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, database::Tx};
+use crate::{StoreError, address_pattern::AddressPattern, database::Tx};
 
 /// The result of handing a test email to its provider.
 pub enum TestEmailAnswer {

@@ -11,12 +11,12 @@ pub(super) mod demotion_check;
 mod newest_position;
 mod provider_ids;
 pub(super) mod record;
-mod refused;
 pub(super) mod remove;
 mod status;
 pub(super) mod stream;
 pub(super) mod undelivered;
 pub(super) mod unreported;
+mod withheld;
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 

@@ -19,7 +19,7 @@ use crate::{StoreError, database::BY_INDEX, day::ids_sent_since};
 const RECENT_EVENT_AGE: Duration = Duration::from_secs(10);
 
 /// How long to wait before the message of a recent event is looked up a second time.
-pub(super) const SECOND_LOOKUP_DELAY: Duration = Duration::from_secs(1);
+const SECOND_LOOKUP_DELAY: Duration = Duration::from_secs(1);
 
 impl EventLog {
     /// Fills in our message id for events that lack it, if their message is found. An event goes to one of `others` if

@@ -12,7 +12,7 @@ use postrider_email::{
         DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, PartialReports, ProviderName, SuppressionReason,
         Verdict, one_line,
     },
-    message::{ClientId, EmailAddress, MessageId, address_key},
+    message::{ClientId, ERASED_ADDRESS, EmailAddress, MessageId, address_key},
 };
 use postrider_monitoring::telemetry;
 use postrider_primitives::{boxed, sha256};
@@ -23,7 +23,7 @@ use uuid::Uuid;
 
 use super::EventLog;
 use crate::{
-    ERASED_ADDRESS, Outbox, StoreError,
+    Outbox, StoreError,
     checks::test_emails::record_test_events,
     database::{BY_INDEX, Tx, transaction},
     day::{Day, id_range},
@@ -64,7 +64,7 @@ impl EventRecorder {
     #[boxed]
     pub async fn record(&self, mut events: Vec<IncomingEvent>, others: &[ProviderName]) -> Result<(), StoreError> {
         self.log.match_provider_ids(&mut events, others).await?;
-        self.log.keep_back_refused(&mut events).await?;
+        self.log.keep_back(&mut events).await?;
         if events.is_empty() {
             return Ok(());
         }

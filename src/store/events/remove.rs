@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use postrider_config as config;
-use postrider_email::message::EmailAddress;
+use postrider_email::message::{ERASED_ADDRESS, EmailAddress};
 use postrider_primitives::boxed;
 use uuid::Uuid;
 
 use super::EventLog;
-use crate::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, day::Day, error::interval};
+use crate::{StoreError, address_pattern::AddressPattern, day::Day, error::interval};
 
 /// Removes events past their retention. Any number of processes may run it concurrently.
 pub struct EventRetention {

@@ -117,7 +117,7 @@ impl Outbox {
             copies.iter().filter(|copy| stored.contains_key(&copy.new.message.id.as_uuid())).collect();
         copy_links::insert(&mut tx, &linked).await?;
         give_way(&mut tx, &mut members).await?;
-        self.commit(tx, &members, Mode::Write).await?;
+        self.commit(tx, &mut members, Mode::Write).await?;
         self.trace_ends(&members);
         Ok((stored, conflicts))
     }
@@ -130,7 +130,7 @@ impl Outbox {
         let transaction = || async {
             let (mut tx, mut changes) = change::begin(&self.database, &ids, Mode::Write, Extent::History).await?;
             give_way(&mut tx, &mut changes).await?;
-            self.commit(tx, &changes, Mode::Write).await?;
+            self.commit(tx, &mut changes, Mode::Write).await?;
             self.trace_ends(&changes);
             Ok(())
         };

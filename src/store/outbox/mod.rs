@@ -43,7 +43,6 @@ pub use content::{
     MessageRead, Metadata, RowContent, encode_message as encode_content, max_wait_for_memory, with_call_timeout,
 };
 pub use copy_links::{CopyLinks, NewCopy, RecipientCopy};
-pub(super) use dispatch::history::{VerdictColumns, read_provider};
 pub use dispatch::{
     AcceptResult, AttemptStart, ClaimRequest, ClaimResult, ClaimedMessage, EarlierAttempts, HistoryEntry, HistoryKind,
     IdempotencyKey, Lane, LaneClaim, LaneId, LaneResult, Lease, LeaseStatus, MessageStatus, NewMessage, Remaining,
@@ -52,14 +51,13 @@ pub use dispatch::{
     waits::{LANE_WAIT_INTERVAL, Wait},
 };
 pub use lanes::{LaneDue, LaneMode};
-pub(super) use manage::list::{comparable, sender_pattern, texts};
 pub use manage::{
     StatusSnapshot, StatusVersion,
     acceptance::Acceptance,
     backlog::{
         Backlog, BacklogCache, FailedGroup, LaneBacklog, OldestWaiting, UnsentGroup, WaitingSender, WrongAddresses,
     },
-    erase::{ERASED_ADDRESS, ErasureMode},
+    erase::ErasureMode,
     history::HISTORY_ENDS,
     list::{
         DeliveryFilter, Filter, LastProvider, ListQuery, Listed, Page, PageCursor, Phase, SearchText, Selector,
@@ -69,6 +67,10 @@ pub use manage::{
     requeue::{BackoffPosition, EndedBackoffs},
     retry::RetryOptions,
     short_histories::{LONG_HISTORIES_PER_READ, ShortHistories},
+};
+pub(super) use manage::{
+    history::EntryRow,
+    list::{comparable, sender_pattern, texts},
 };
 pub use partitions::PartitionStatus;
 pub use partly_sent::PartlySentGroup;

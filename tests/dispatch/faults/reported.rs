@@ -137,7 +137,7 @@ async fn other_events_and_other_errors_do_not_end_the_sending() {
         (503, "first", DeliveryEventKind::Delivered),
     ] {
         let (app, _peer, id) = waiting_after(response(status, "", ""), email_to(ADA)).await;
-        // The recorder drops a bounce or a delay that follows a refusal, but keeps one that overtakes the reply.
+        // The recorder keeps back a bounce or a delay after a refusal. An earlier version may have stored it.
         record(&app.database, vec![event(id.parse().unwrap(), "other", kind, ADA)]).await;
         app.database.execute(&format!("update delivery_event set provider = '{provider}'")).await;
         assert_eq!(app.database.count("delivery_event").await, 1);

@@ -157,6 +157,7 @@ impl Stored {
             chain: String::new(),
             priority: None,
             is_paused: false,
+            is_scheduled: false,
             lacks_dispatcher: false,
             is_restored: self.row().is_held(),
             content_fault: None,

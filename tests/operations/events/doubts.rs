@@ -13,17 +13,17 @@ use postrider_test_support::{
 
 use super::reports::command;
 
-const ADA: &str = "ada@example.net";
+pub(super) const ADA: &str = "ada@example.net";
 
-struct Site {
-    app: TestApp,
-    first: HttpServer,
+pub(super) struct Site {
+    pub(super) app: TestApp,
+    pub(super) first: HttpServer,
     backup: HttpServer,
 }
 
 impl Site {
     /// Two providers with these faults. The test begins each retry.
-    async fn start(first_fault: &str, backup_fault: &str, change: fn(Setup) -> Setup) -> Self {
+    pub(super) async fn start(first_fault: &str, backup_fault: &str, change: fn(Setup) -> Setup) -> Self {
         let first = HttpServer::start(HttpOptions::default()).await.unwrap();
         let backup = HttpServer::start(HttpOptions::default()).await.unwrap();
         first.switch().switch_to(first_fault).unwrap();
@@ -35,17 +35,17 @@ impl Site {
         Self { app, first, backup }
     }
 
-    async fn sent_until(&self, request: SendEmailRequest, status: Status) -> String {
+    pub(super) async fn sent_until(&self, request: SendEmailRequest, status: Status) -> String {
         let id = self.app.send(request).await;
         self.app.wait_for(&id, status).await;
         id
     }
 
-    async fn run(&self, line: &str) -> String {
+    pub(super) async fn run(&self, line: &str) -> String {
         run(command(self.app.url(), line)).await.expect_success().to_owned()
     }
 
-    async fn result(&self, id: &str) -> EmailResult {
+    pub(super) async fn result(&self, id: &str) -> EmailResult {
         self.app.status(id).await.result()
     }
 
@@ -54,7 +54,7 @@ impl Site {
     }
 }
 
-fn bounce(id: &str, provider: &str, reason: BounceReason) -> Vec<IncomingEvent> {
+pub(super) fn bounce(id: &str, provider: &str, reason: BounceReason) -> Vec<IncomingEvent> {
     let mut bounce = event(id.parse().unwrap(), provider, Bounced, ADA);
     bounce.event.bounce = Some(Bounce { permanent: true, reason });
     bounce.event.cause = (reason == BounceReason::Blocked).then_some(EventCause::Ip);
@@ -69,18 +69,18 @@ async fn a_bounce_after_a_500_counts_once_the_email_is_confirmed() {
         let id = site.sent_until(email_to(ADA), Status::RequiredResend).await;
         site.app.cancel(&id).await;
         if is_bounce_first {
-            record(database, bounce(&id, "first", BounceReason::NoSuchAddress)).await;
+            record(database, bounce(&id, "first", BounceReason::MailboxFull)).await;
             assert_eq!(site.result(&id).await, EmailResult::Unknown);
             // Webhooks, demotions and automatic copies all follow from stored events.
-            assert_eq!((database.count("delivery_event").await, database.count("suppression").await), (0, 0));
+            assert_eq!(database.count("delivery_event").await, 0);
         }
         assert_eq!(site.run(&format!("confirm {id}")).await, "1 confirmed\n");
         if !is_bounce_first {
             assert_eq!(site.result(&id).await, EmailResult::Sent);
-            record(database, bounce(&id, "first", BounceReason::NoSuchAddress)).await;
+            record(database, bounce(&id, "first", BounceReason::MailboxFull)).await;
         }
         assert_eq!(site.result(&id).await, EmailResult::NotArrived, "{is_bounce_first}");
-        assert_eq!((database.count("delivery_event").await, database.count("suppression").await), (1, 1));
+        assert_eq!((database.count("delivery_event").await, database.count("withheld_bounce").await), (1, 0));
         site.app.finish().await;
     }
 }

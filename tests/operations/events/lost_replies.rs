@@ -60,13 +60,18 @@ async fn the_bounce_of_a_duplicate_undoes_no_delivery_and_gets_no_copy() {
 }
 
 #[tokio::test]
-async fn the_automatic_copy_avoids_the_provider_that_was_blocked() {
+async fn the_automatic_copy_follows_both_bounces_and_avoids_the_provider_that_was_blocked() {
     let resending = |setup: Setup| setup.set("policy.resend_blocked", true).set("retention.interval", "100ms");
     let Doubled { database, service, id, _providers } = doubled(Fault::DropAfterAccept, resending).await;
     until("the job has begun", || async { database.count("resend_cursor").await == 1 }).await;
+    let at_backup = event(id.parse().unwrap(), "backup", Bounced, ADA);
     let mut blocked = event(id.parse().unwrap(), "first", Bounced, ADA);
     blocked.event.cause = Some(EventCause::Ip);
-    record(&database, vec![blocked]).await;
+    record(&database, vec![blocked.clone()]).await;
+    assert_eq!(service.status(&id).await.result(), EmailResult::Sent, "the backup has accepted it");
+    blocked.deduplication_key = "again".into();
+    blocked.event.at += Duration::from_secs(1);
+    record(&database, vec![at_backup, blocked]).await;
 
     let copy = service.wait(&id, |status| !status.copies.is_empty()).await.copies.remove(0);
     assert_eq!(service.wait_for(&copy, Status::SuccessSent).await.recipients[0].provider, "backup");

@@ -1,5 +1,6 @@
 //! Delivery events, status events and the suppression list.
 
+mod attempts;
 mod confirmations;
 mod demotion_check;
 mod doubts;

@@ -1,6 +1,7 @@
 //! Holds the promises of sending again against generated sequences of refusals, bounces, lost replies, reports that
 //! disagree, and actions of operators. Each sequence has one original, and is judged by what the provider has received.
-//! Reports come late and in any order. Each display must show the result of each email. `make sequences` runs 2,000.
+//! Reports come late and in any order. The provider also reports its refusals, and does so before its reply too. Each
+//! display must show the result of each email. `make sequences` runs 2,000.
 //!
 //! To look at one: `POSTRIDER_TEST_SEQUENCES=17..18 cargo test --test operations generated_sequences -- --ignored`.
 
@@ -17,7 +18,7 @@ use futures_util::{StreamExt, stream};
 use parking_lot::Mutex;
 use postrider_email::delivery::{
     Bounce, BounceReason,
-    DeliveryEventKind::{Bounced, Delivered},
+    DeliveryEventKind::{Bounced, Delayed, Delivered},
     IncomingEvent,
 };
 use postrider_proto::v1::{self as pb, message_selection::Selection, operator_service_client::OperatorServiceClient};
@@ -64,7 +65,8 @@ const DELIVERIES: [&str; 3] = ["delivers", "delivers beside a bounce", "delivers
 fn reports(answer: &str, id: &str, address: &str) -> Vec<IncomingEvent> {
     let report = |provider, kind, second| {
         let mut report = event(id.parse().unwrap(), provider, kind, address);
-        report.event.at += Duration::from_secs(second);
+        // Some seconds pass before the receiver answers.
+        report.event.at += Duration::from_secs(5 + second);
         report
     };
     let temporary_bounce = |code: &str, second| {
@@ -85,6 +87,19 @@ fn reports(answer: &str, id: &str, address: &str) -> Vec<IncomingEvent> {
     }
 }
 
+/// The event that repeats a refusal, if it is one. The provider's clock is behind, so that the retry of an operator can
+/// follow without a wait.
+fn report_of_refusal(answer: &str, id: &str, address: &str, call: usize) -> Option<IncomingEvent> {
+    let kind = match answer {
+        "rejected" => Bounced,
+        "deferred" => Delayed,
+        _ => return None,
+    };
+    let mut report = event(id.parse().unwrap(), "gateway", kind, address);
+    report.event.at -= Duration::from_secs(2);
+    Some(IncomingEvent { deduplication_key: format!("call {call}"), ..report })
+}
+
 /// The person in Bcc. All others are in To.
 const ARCHIVE: &str = "archive";
 
@@ -97,6 +112,8 @@ fn person_of(address: &str) -> &str {
 #[derive(Default)]
 struct Mailbox {
     answer: &'static str,
+    /// Whether the report of a refusal comes before the reply.
+    reports_early: bool,
     /// Each message that was offered for the person, and whether it has arrived.
     offered: BTreeMap<String, bool>,
     /// The message and the answer of each call.
@@ -106,9 +123,20 @@ struct Mailbox {
 
 type Mailboxes = Arc<Mutex<BTreeMap<String, Mailbox>>>;
 
-async fn answer(State(mailboxes): State<Mailboxes>, Json(request): Json<Value>) -> Json<Value> {
+async fn answer(
+    State((mailboxes, database)): State<(Mailboxes, Arc<Database>)>,
+    Json(request): Json<Value>,
+) -> Json<Value> {
+    let (results, early_reports) = take(&mailboxes, &request);
+    record(&database, early_reports).await;
+    Json(json!({"recipients": results}))
+}
+
+/// Returns the result for each recipient, and the reports that overtake the reply.
+fn take(mailboxes: &Mailboxes, request: &Value) -> (Vec<Value>, Vec<IncomingEvent>) {
     let id = request["message_id"].as_str().unwrap();
     let mut mailboxes = mailboxes.lock();
+    let mut early_reports = Vec::new();
     let mut results = Vec::new();
     for recipient in request["recipients"].as_array().unwrap() {
         let address = recipient["address"].as_str().unwrap();
@@ -119,11 +147,13 @@ async fn answer(State(mailboxes): State<Mailboxes>, Json(request): Json<Value>) 
         mailbox.calls.push((id.to_owned(), mailbox.answer));
         mailbox.offered.insert(id.to_owned(), arrives);
         mailbox.unreported.extend(reports);
+        let refusal = report_of_refusal(mailbox.answer, id, address, mailbox.calls.len());
+        if mailbox.reports_early { &mut early_reports } else { &mut mailbox.unreported }.extend(refusal);
         results.push(
             json!({"index": recipient["index"], "status": if is_accepted { "accepted" } else { mailbox.answer }}),
         );
     }
-    Json(json!({"recipients": results}))
+    (results, early_reports)
 }
 
 fn seeds() -> Range<u64> {
@@ -139,9 +169,9 @@ async fn generated_sequences_double_no_email_and_hide_nobody() {
     let mailboxes = Mailboxes::default();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let setup = Setup::new().http("gateway", &format!("http://{}", listener.local_addr().unwrap()));
-    let router = Router::new().fallback(answer).with_state(mailboxes.clone());
-    tokio::spawn(async { axum::serve(listener, router).await });
     let database = Arc::new(Database::new().await);
+    let router = Router::new().fallback(answer).with_state((mailboxes.clone(), database.clone()));
+    tokio::spawn(async { axum::serve(listener, router).await });
     let setup = setup.set("retry.max_rounds", 1).set("database.acquire_timeout", "30s");
     let service = Process::start(&database, &setup).await;
     let displays = Box::pin(Displays::start(database.clone(), setup)).await;
@@ -230,7 +260,10 @@ impl<'a> Sequence<'a> {
     fn choose_answers(&mut self, answers: &[&'static str]) {
         for person in &self.persons {
             let answer = *answers.choose(&mut self.random).unwrap();
-            self.mailboxes.lock().entry(person.clone()).or_default().answer = answer;
+            let mut mailboxes = self.mailboxes.lock();
+            let mailbox = mailboxes.entry(person.clone()).or_default();
+            mailbox.answer = answer;
+            mailbox.reports_early = self.random.random();
             self.log.push(format!("{person} {answer}"));
         }
     }

@@ -1,10 +1,10 @@
 //! Delivery events that settle an unknown outcome.
 
 use postrider_email::{
-    delivery::{DeliveryEventKind, OutcomeClass, ProviderName, Status},
-    message::UnknownOutcome,
+    delivery::{Attempt, DeliveryEventKind, IncomingEvent, OutcomeClass, ProviderName, Reach, Status},
+    message::{RecipientIndex, UnknownOutcome},
 };
-use postrider_store::ClaimedMessage;
+use postrider_store::{ClaimedMessage, Mode};
 use postrider_test_support::{
     events::reports::{event, record},
     outbox::{Draft, attempt, claim, settlement},
@@ -92,6 +92,83 @@ async fn an_event_that_overtakes_the_reply_of_the_backup_is_not_credited_to_the_
     }
 }
 
+/// Posts a bounce with a text while the provider is being called.
+async fn overtaken(db: &Database) -> ClaimedMessage {
+    let claimed = claimed_one(db, &Draft::default()).await;
+    let mut bounce = event(claimed.lease.id, "primary", DeliveryEventKind::Bounced, "");
+    bounce.event.detail = "no entry".into();
+    record(db, vec![bounce]).await;
+    assert_eq!(db.count(&format!("delivery_event where message_id = '{}'", claimed.lease.id)).await, 0);
+    claimed
+}
+
+#[tokio::test]
+async fn a_bounce_that_overtakes_its_reply_waits_for_the_outcome() {
+    use OutcomeClass::{Accepted, OutcomeUnknown, Unavailable};
+    let db = Database::new().await;
+    for (calls, reach, stored) in [
+        (&[("primary", Accepted)][..], Reach::No, &["no entry"][..]),
+        (&[("primary", OutcomeUnknown)], Reach::No, &["no entry"]),
+        (&[("primary", Unavailable), ("backup", Accepted)], Reach::Accepted, &[]),
+    ] {
+        let claimed = overtaken(&db).await;
+        let attempts = calls.iter().map(|(provider, class)| attempt(provider, &[*class]));
+        let attempts = attempts.map(|it| Attempt { started_at: it.started_at - time::Duration::MINUTE, ..it });
+        db.outbox.settle(&[settlement(&claimed, 1, attempts.collect())]).await.unwrap();
+
+        let message = db.outbox.status(&[claimed.lease.id], None).await.unwrap().remove(0);
+        let texts = Vec::from_iter(message.delivery_events.iter().map(|recorded| &recorded.event.detail));
+        assert_eq!((message.status, message.history().reach(RecipientIndex(0))), (Status::SuccessSent, reach));
+        assert_eq!(texts, stored, "{calls:?}");
+    }
+    assert_eq!(db.count("withheld_bounce").await, 0);
+    db.tally_is_exact().await;
+}
+
+#[tokio::test]
+async fn a_bounce_whose_attempt_has_crashed_is_recorded_by_maintenance() {
+    let db = Database::new().await;
+    let claimed = overtaken(&db).await;
+    db.outbox.release_withheld_bounces().await.unwrap();
+    assert_eq!(db.count("delivery_event").await, 0);
+
+    let_leases_run_out(&db).await;
+    claim(&db.outbox, 1).await;
+    db.outbox.release_withheld_bounces().await.unwrap();
+    assert_eq!((status(&db, &claimed).await, db.count("delivery_event").await), (Status::SuccessSent, 1));
+}
+
+#[tokio::test]
+async fn each_of_many_lost_replies_needs_its_own_bounce() {
+    let db = Database::new().await;
+    let claimed = claimed_one(&db, &Draft::default()).await;
+    let attempts = (0..9).map(|_| attempt("primary", &[OutcomeClass::OutcomeUnknown]));
+    db.outbox.settle(&[settlement(&claimed, 1, attempts.collect())]).await.unwrap();
+    for number in 1..=9 {
+        let bounce = event(claimed.lease.id, "primary", DeliveryEventKind::Bounced, "");
+        record(&db, vec![IncomingEvent { deduplication_key: number.to_string(), ..bounce }]).await;
+        let message = db.outbox.condensed_statuses(&[claimed.lease.id]).await.unwrap().remove(0).status.unwrap();
+        assert_eq!(message.history().may_have(RecipientIndex(0)), number < 9, "{number}");
+    }
+}
+
+#[tokio::test]
+async fn a_message_that_a_report_or_a_confirmation_settles_counts_as_partly_sent() {
+    let db = Database::new().await;
+    for is_confirmed in [false, true] {
+        let draft = Draft { unknown_outcome: UnknownOutcome::Hold, recipients: 2, ..Draft::default() };
+        let claimed = claimed_one(&db, &draft).await;
+        settle(&db, &claimed, &[OutcomeClass::RecipientRejected, OutcomeClass::OutcomeUnknown]).await;
+        if is_confirmed {
+            db.outbox.confirm(&[claimed.lease.id], "", Mode::Write).await.unwrap();
+        } else {
+            report(&db, &claimed, "primary", DeliveryEventKind::Delivered, "secret-1@example.org").await;
+        }
+        let rows = "partly_sent where (class, provider, recipients) = ('RECIPIENT_REJECTED', 'primary', '{0}')";
+        assert_eq!(db.count(&format!("{rows} and message_id = '{}'", claimed.lease.id)).await, 1, "{is_confirmed}");
+    }
+}
+
 #[tokio::test]
 async fn an_event_settles_only_the_recipient_that_it_names() {
     let db = Database::new().await;
@@ -133,7 +210,7 @@ async fn a_bounce_or_a_delay_is_dropped_only_if_its_provider_has_refused_the_rec
         ([Accepted, Declined], "primary", Bounced, "", 1),
         ([Declined, Accepted], "primary", Bounced, second, 1),
         ([Declined, OutcomeUnknown], "primary", Bounced, second, 1),
-        ([Declined, RecipientRejected], "primary", Bounced, second, 1),
+        ([Declined, RecipientRejected], "primary", Bounced, second, 0),
         ([Declined, Declined], "primary", Delivered, second, 1),
         ([Declined, Declined], "secondary", Bounced, second, 1),
     ] {

@@ -1,15 +1,21 @@
 use time::{Duration, macros::datetime};
 
 use super::*;
-use crate::delivery::{Bounce, OutcomeScope, Verdict};
+use crate::delivery::{
+    Bounce, BounceReason, HistoryKind, OutcomeClass, OutcomeScope, ReportUse, Row, Status, StoredMessage, Verdict,
+};
 
 const ONE: RecipientIndex = RecipientIndex(0);
 
-/// Builds a message with one recipient from steps such as `a:500, b:accepted, b:blocked`, a minute apart.
+/// Builds a message with one recipient from steps such as `a:500, b:accepted, b:blocked`, a minute apart. A report such
+/// as `a:blocked@0` is stamped at the step with that index.
 pub(in crate::delivery) fn steps(text: &str) -> (Vec<HistoryEntry>, Vec<RecordedEvent>) {
     let (mut entries, mut reports) = (Vec::new(), Vec::new());
     for (minute, step) in (0..).zip(text.split(", ").filter(|step| !step.is_empty())) {
-        let at = datetime!(2026-01-01 0:00 UTC) + Duration::minutes(minute);
+        let time = |minute| datetime!(2026-01-01 0:00 UTC) + Duration::minutes(minute);
+        let at = time(minute);
+        let (step, stamp) =
+            step.split_once('@').map_or((step, at), |(step, index)| (step, time(index.parse().unwrap())));
         let (provider, what) = step.split_once(':').unwrap_or(("", step));
         let provider = (!provider.is_empty()).then(|| ProviderName::new(provider));
         let entry = |kind, class, scope| HistoryEntry {
@@ -22,7 +28,7 @@ pub(in crate::delivery) fn steps(text: &str) -> (Vec<HistoryEntry>, Vec<Recorded
                 kind,
                 bounce: reason.map(|reason| Bounce { permanent: true, reason }),
                 cause: None,
-                at,
+                at: stamp,
                 recipient: None,
                 provider: provider.clone().unwrap(),
                 code: String::new(),
@@ -44,6 +50,7 @@ pub(in crate::delivery) fn steps(text: &str) -> (Vec<HistoryEntry>, Vec<Recorded
                 entries.push(entry(HistoryKind::Reclaim, OutcomeClass::OutcomeUnknown, OutcomeScope::Connection))
             }
             "delivered" => reports.push(report(DeliveryEventKind::Delivered, None)),
+            "delayed" => reports.push(report(DeliveryEventKind::Delayed, None)),
             "blocked" => reports.push(report(DeliveryEventKind::Bounced, Some(BounceReason::Blocked))),
             "no such address" => reports.push(report(DeliveryEventKind::Bounced, Some(BounceReason::NoSuchAddress))),
             _ => panic!("{step} is no step"),
@@ -76,7 +83,29 @@ fn a_recipient_has_the_email_or_may_have_it_or_does_not() {
         ("a:500", server_error),
         ("a:500, a:503", server_error),
         ("a:500, b:rejected", Reach::No),
-        ("a:500, a:accepted, a:blocked", Reach::No),
+        ("a:500, a:accepted, a:blocked", server_error),
+        ("a:500, a:accepted, a:blocked, a:blocked", Reach::No),
+        ("a:500, a:accepted, a:no such address", Reach::No),
+        ("a:500, a:accepted, a:delivered, a:blocked@0", Reach::Delivered),
+        ("a:500, a:accepted, a:delivered, a:blocked", Reach::Maybe(Doubt::Disputed)),
+        ("a:500, b:rejected, a:lost, confirmed", Reach::Accepted),
+        ("a:503, a:accepted, a:blocked", Reach::No),
+        ("a:503, a:accepted, a:blocked@0", Reach::Accepted),
+        ("a:503, a:lost, a:delayed@0", lost),
+        ("a:lost, a:delayed", Reach::Accepted),
+        ("a:lost, b:accepted, a:blocked", Reach::Accepted),
+        ("a:rejected, a:no such address, a:accepted", Reach::Accepted),
+        ("a:rejected, b:accepted, a:no such address@0", Reach::Accepted),
+        ("a:rejected, a:no such address, a:accepted, a:delivered", Reach::Delivered),
+        // A stamp that fits no attempt is wrong, and so was our clock if the report came before the only one.
+        ("a:accepted, a:blocked@-9", Reach::No),
+        ("a:503, a:accepted, a:blocked@-9", Reach::No),
+        ("a:blocked, a:accepted", Reach::No),
+        // Two providers share an account.
+        ("a:accepted, b:blocked", Reach::No),
+        ("a:lost, b:delivered", Reach::Delivered),
+        ("a:lost, b:blocked", lost),
+        ("a:503, a:delivered", Reach::Delivered),
         ("a:500, b:accepted, b:blocked", server_error),
         ("a:500, b:accepted, b:no such address", Reach::No),
         ("a:500, confirmed, a:blocked", Reach::No),
@@ -105,31 +134,61 @@ fn a_confirmation_stands_for_the_first_attempt_if_only_one_provider_can_have_the
 }
 
 #[test]
-fn a_bounce_counts_unless_its_provider_has_refused_the_email() {
-    let bounce = steps("a:blocked").1.remove(0).event;
+fn a_report_shows_by_which_attempt_the_email_has_left() {
     for (text, expected) in [
-        ("", ReportUse::Record),
-        ("a:accepted", ReportUse::Record),
-        ("a:lost", ReportUse::Record),
-        ("a:503, b:accepted", ReportUse::Drop),
-        ("a:500", ReportUse::Withhold),
-        ("a:500, confirmed", ReportUse::Record),
+        ("a:lost, a:delivered", Some(("a", 0))),
+        ("a:503, a:lost, b:delivered", Some(("a", 1))),
+        ("a:500, b:lost, b:blocked", Some(("b", 1))),
+        ("restored, b:delivered", Some(("b", 1))),
+        ("a:lost, b:accepted, a:delivered", Some(("b", 1))),
+        ("a:503, a:lost, a:delayed", None),
     ] {
-        assert_eq!(ask(text, |history| history.report_use(&bounce, ONE, None)), expected, "{text}");
+        let found = ask(text, |history| history.handover(ONE).map(|it| (it.provider.cloned(), it.at.minute())));
+        assert_eq!(found, expected.map(|(provider, minute)| (Some(ProviderName::new(provider)), minute)), "{text}");
     }
 }
 
 #[test]
-fn a_withheld_bounce_says_nothing_about_a_later_attempt_unless_the_address_does_not_exist() {
+fn displays_show_no_report_that_the_answer_has_overruled() {
+    use DeliveryEventKind::{Bounced, Delayed, Delivered};
     for (text, expected) in [
+        ("a:rejected, a:no such address", Some(Bounced)),
+        ("a:rejected, a:no such address, b:accepted", None),
+        ("a:rejected, a:no such address, a:accepted, a:delivered", Some(Delivered)),
+        ("a:lost, b:accepted, b:delayed, a:blocked", Some(Delayed)),
+        ("a:503, a:delayed, b:accepted", None),
+        ("a:accepted, a:blocked, a:delivered", Some(Bounced)),
+    ] {
+        assert_eq!(ask(text, |history| history.latest_report(ONE).map(|event| event.kind)), expected, "{text}");
+    }
+}
+
+#[test]
+fn a_report_is_stored_unless_it_can_only_be_about_a_refusal() {
+    for (text, expected) in [
+        ("a:blocked", ReportUse::Record),
+        ("a:accepted, a:blocked", ReportUse::Record),
+        ("a:lost, a:blocked", ReportUse::Record),
+        ("a:503, b:accepted, a:blocked", ReportUse::Drop),
+        ("a:503, a:accepted, a:blocked@0", ReportUse::Drop),
+        ("a:503, a:accepted, a:blocked", ReportUse::Record),
+        ("a:503, a:lost, a:delayed@0", ReportUse::Drop),
+        ("a:503, a:delivered", ReportUse::Record),
+        ("a:rejected, a:blocked", ReportUse::Drop),
+        ("a:rejected, a:no such address", ReportUse::Record),
+        ("a:500, a:no such address", ReportUse::Record),
+        ("a:500, a:delayed", ReportUse::Drop),
+        ("a:500, a:blocked", ReportUse::AwaitConfirmation),
+        ("a:500, a:accepted, a:blocked@0", ReportUse::AwaitConfirmation),
+        ("a:500, confirmed, a:blocked", ReportUse::Record),
         ("a:500, a:500, a:blocked, confirmed", ReportUse::Record),
-        ("a:500, a:blocked, a:500, confirmed", ReportUse::Withhold),
-        ("a:500, a:blocked, a:lost, confirmed", ReportUse::Withhold),
-        ("a:500, a:no such address, a:500, confirmed", ReportUse::Record),
+        ("a:500, a:blocked, a:503, confirmed", ReportUse::Record),
+        ("a:500, a:blocked, a:500, confirmed", ReportUse::AwaitConfirmation),
+        ("a:500, a:blocked, a:lost, confirmed", ReportUse::AwaitConfirmation),
     ] {
         let (entries, reports) = steps(text);
-        let history = History { entries: &entries, reports: &[], recipient_count: 1 };
-        assert_eq!(history.report_use(&reports[0].event, ONE, Some(reports[0].received_at)), expected, "{text}");
+        let row = Row::new(Status::RequiredResend, reports[0].received_at);
+        assert_eq!(StoredMessage { entries, ..StoredMessage::new(row, 1) }.report_use(&reports[0]), expected, "{text}");
     }
 }
 

@@ -26,6 +26,7 @@ fn message(status: Status, events: Vec<HistoryEntry>) -> MessageStatus {
         chain: "default".into(),
         priority: None,
         is_paused: false,
+        is_scheduled: false,
         lacks_dispatcher: false,
         is_restored: false,
         content_fault: None,

@@ -7,7 +7,10 @@ mod state;
 
 use std::{collections::BTreeMap, time::Duration};
 
-use postrider_email::delivery::{DeliveryEventKind, EventCause, is_mailbox_deferral};
+use postrider_email::{
+    delivery::{DeliveryEventKind, EventCause, is_mailbox_deferral},
+    message::ERASED_ADDRESS,
+};
 use postrider_primitives::{boxed, rfc3339, sha256};
 use postrider_shared_health::demotion::{
     Decision, DecisionInput, Deferral, DeliveryHistory, Demotion, DemotionSettings, EmailFacts, MAX_EMAILS,
@@ -17,7 +20,7 @@ use time::OffsetDateTime;
 
 use super::{EventLog, newest_position::query_with_newest_position};
 use crate::{
-    ERASED_ADDRESS, StoreError,
+    StoreError,
     cluster::demotions::{DemotionColumns, lock_demotions, save_demotions},
     database::{BY_INDEX, Tx},
     day::{Day, ids_sent_since, ids_since},

@@ -3,14 +3,11 @@
 
 use std::collections::HashMap;
 
-use postrider_email::delivery::{RecipientResult, RecordedVerdict, Status, recipient_results};
+use postrider_email::delivery::{History, RecipientResult, Status, recipient_results};
+use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::{
-    ClientEvent, EventBody, EventLog, StoreError,
-    day::id_range,
-    outbox::{VerdictColumns, read_provider},
-};
+use crate::{ClientEvent, EventBody, EventLog, StoreError, day::id_range, outbox::EntryRow};
 
 /// One attempt in the history of a status event's message.
 struct AttemptRow {
@@ -18,7 +15,9 @@ struct AttemptRow {
     ordinal: i64,
     /// The message's addresses. Only the first row of each status event has them.
     recipients: Option<Vec<String>>,
-    is_late: bool,
+    kind: Option<String>,
+    at: Option<OffsetDateTime>,
+    round: Option<i32>,
     provider: Option<String>,
     class: Option<String>,
     scope: Option<String>,
@@ -40,7 +39,7 @@ impl EventLog {
         }
         let (min_id, max_id) = id_range(&ids);
         let statement =
-            || sqlx::query_file_as!(AttemptRow, "events/status/recipients.sql", &ids, &ordinals, min_id, max_id);
+            || sqlx::query_file_as!(AttemptRow, "events/status/histories.sql", &ids, &ordinals, min_id, max_id);
         let rows = self.database.general_pool.fetch_all_with_retries("event_recipients", statement).await?;
         let histories: HashMap<i64, &[AttemptRow]> =
             rows.chunk_by(|one, next| one.ordinal == next.ordinal).map(|rows| (rows[0].ordinal, rows)).collect();
@@ -56,29 +55,33 @@ impl EventLog {
     }
 }
 
-fn read_results(history: &[AttemptRow], status: Status) -> Result<Vec<RecipientResult>, StoreError> {
-    let addresses = history.first().and_then(|row| row.recipients.clone()).unwrap_or_default();
-
-    let mut attempts = Vec::with_capacity(history.len());
-    for row in history {
-        let columns = VerdictColumns {
-            class: row.class.as_deref(),
-            scope: row.scope.as_deref(),
-            code: row.code.as_deref(),
-            detail: row.detail.as_deref(),
-            offered: row.offered.as_deref(),
-            verdicts: row.verdicts.as_ref(),
-        };
-        attempts.push((columns.read(addresses.len())?, read_provider(row.provider.as_deref()), row.is_late));
-    }
-
-    let verdicts = attempts.iter().flat_map(|(verdicts, provider, is_late)| {
-        verdicts.iter().map(|(recipient, verdict)| RecordedVerdict {
-            recipient: *recipient,
-            verdict,
-            provider: provider.as_ref(),
-            is_late: *is_late,
+impl AttemptRow {
+    /// `None` in the row of a message without attempts.
+    fn entry(&self) -> Option<EntryRow> {
+        Some(EntryRow {
+            request_number: self.ordinal,
+            kind: self.kind.clone()?,
+            at: self.at?,
+            round: self.round,
+            provider: self.provider.clone(),
+            class: self.class.clone(),
+            scope: self.scope.clone(),
+            code: self.code.clone(),
+            detail: self.detail.clone(),
+            provider_message_id: None,
+            duration_us: None,
+            offered: self.offered.clone(),
+            verdicts: self.verdicts.clone(),
+            skipped: None,
+            cancel_cause: None,
         })
-    });
-    Ok(recipient_results(addresses, status, verdicts))
+    }
+}
+
+fn read_results(rows: &[AttemptRow], status: Status) -> Result<Vec<RecipientResult>, StoreError> {
+    let addresses = rows.first().and_then(|row| row.recipients.clone()).unwrap_or_default();
+    let recipient_count = addresses.len();
+    let entries = rows.iter().filter_map(AttemptRow::entry).map(|row| row.into_entry(recipient_count));
+    let entries = entries.collect::<Result<Vec<_>, _>>()?;
+    Ok(recipient_results(addresses, status, History { entries: &entries, reports: &[], recipient_count }))
 }

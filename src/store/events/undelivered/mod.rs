@@ -8,7 +8,10 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use postrider_config::Settings;
-use postrider_email::delivery::{DeliveryEventKind, EventCause, is_mailbox_deferral};
+use postrider_email::{
+    delivery::{DeliveryEventKind, EventCause, is_mailbox_deferral},
+    message::ERASED_ADDRESS,
+};
 use postrider_primitives::boxed;
 use postrider_shared_health::{
     demotion::{DeliveryHistory, domain_of},
@@ -18,7 +21,7 @@ use time::OffsetDateTime;
 
 use super::EventLog;
 use crate::{
-    ERASED_ADDRESS, StoreError,
+    StoreError,
     database::BY_INDEX,
     day::{id_range, ids_sent_since},
 };

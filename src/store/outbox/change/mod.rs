@@ -52,6 +52,8 @@ pub struct Change {
     pub(crate) trace: TraceContext,
     /// The row's `xmin`, which changes with every update of the row.
     pub(crate) version: Option<String>,
+    /// Whether a bounce of it waits in `withheld_bounce`.
+    pub(crate) has_withheld_bounce: bool,
     stored_entries: usize,
     /// The index of the entry that has finished the message, if that is not stored yet.
     final_entry: Option<usize>,
@@ -78,11 +80,18 @@ pub(crate) enum Extent {
 
 impl Change {
     pub(crate) fn apply(&mut self, event: Event<'_>) {
+        let result = self.apply_unasked(event);
+        self.results.push(result);
+    }
+
+    /// Applies an event that the caller has not asked for, so it is not among the `results`.
+    pub(crate) fn apply_unasked(&mut self, event: Event<'_>) -> Result<(), Unchanged> {
         let status = self.message.row.status;
-        self.results.push(self.message.apply(event, self.now));
+        let result = self.message.apply(event, self.now);
         if self.message.row.status != status && self.message.row.status.is_finished() {
             self.final_entry = self.message.entries.len().checked_sub(1);
         }
+        result
     }
 
     /// Whether an event has applied to it.
@@ -158,17 +167,23 @@ impl Outbox {
             let transaction = || async {
                 let (tx, mut changes) = begin(&self.database, ids, mode, extent).await?;
                 changes.iter_mut().for_each(&decide);
-                self.commit(tx, &changes, mode).await.map(|()| changes)
+                self.commit(tx, &mut changes, mode).await.map(|()| changes)
             };
             all.extend(self.database.general_pool.with_retries(operation, transaction).await?);
         }
         Ok(all)
     }
 
-    /// Writes the changes, unless it is a dry run, and ends the transaction.
-    pub(crate) async fn commit(&self, mut tx: Tx, changes: &[Change], mode: Mode) -> sqlx::Result<()> {
-        let written = if mode == Mode::Write { write(&mut tx, changes).await? } else { HashSet::new() };
+    /// Writes the changes, unless it is a dry run, and ends the transaction. Any change can end the wait of a withheld
+    /// bounce.
+    pub(crate) async fn commit(&self, mut tx: Tx, changes: &mut [Change], mode: Mode) -> sqlx::Result<()> {
+        if mode == Mode::DryRun {
+            return tx.commit().await;
+        }
+        let bounces = Box::pin(self.events.release_withheld(&mut tx, changes)).await?;
+        let written = write(&mut tx, changes).await?;
         tx.commit().await?;
+        self.events.count_stored(bounces);
         self.count_written(changes.iter().filter(|change| written.contains(&change.id)));
         Ok(())
     }
@@ -282,6 +297,7 @@ pub(crate) async fn read(tx: &mut Tx, ids: &[Uuid], extent: Extent) -> sqlx::Res
                 tracestate: row.tracestate.unwrap_or_default(),
             },
             version: row.version,
+            has_withheld_bounce: row.has_withheld_bounce,
             final_entry: None,
         });
     }

@@ -21,7 +21,8 @@ select
             and event.message_id between $2 and $3
         limit 1
     ) is true as "has_entries!",
-    $4 and (select true from delivery_event where message_id = wanted.id limit 1) is true as "has_reports!"
+    $4 and (select true from delivery_event where message_id = wanted.id limit 1) is true as "has_reports!",
+    $4 and (select true from withheld_bounce where message_id = wanted.id limit 1) is true as "has_withheld_bounce!"
 from unnest($1::uuid[]) as wanted (id)
 -- Each `limit` forces an index lookup per ID, even if the planner estimates that the table is small.
 left join lateral (

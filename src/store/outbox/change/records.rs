@@ -23,6 +23,7 @@ use crate::{
             records::{EntryRecord, Timestamp},
             waits::stored_wait,
         },
+        partly_sent::{self, RefusedRecipients},
         restored::RESTORED,
     },
 };
@@ -75,6 +76,7 @@ pub(super) struct ChangeRecord<'a> {
     status: &'static str,
     next: Option<RowRecord>,
     entries: Vec<EventRecord<'a>>,
+    refused: Vec<RefusedRecipients<'a>>,
 }
 
 /// A row of `event`.
@@ -211,6 +213,7 @@ impl<'a> ChangeRecord<'a> {
             status: row.status.as_str(),
             next: (!row.status.is_finished()).then(|| RowRecord::new(row)),
             entries: entries.collect(),
+            refused: partly_sent::refused_recipients(change),
         }
     }
 }

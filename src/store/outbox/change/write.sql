@@ -1,12 +1,15 @@
--- Writes what `delivery/change.rs` has decided for a batch of messages: the row, the history and the tally. It has no
--- rule of its own. Returns the messages that it has written; it leaves out one whose row has changed since it was read.
+-- Writes what `delivery/change.rs` has decided for a batch of messages: the row, the history, the tally and the
+-- record of a partly sent message. It has no rule of its own. Returns the messages that it has written; it leaves out one
+-- whose row has changed since it was read.
 --
 -- It is one statement, so every reader sees each message exactly once: in `pending`, or with its final event.
 --
 --  $1      a `ChangeRecord` for each message, in the order of the ids. Locking the rows in that order avoids deadlocks
 --  $2, $3  the lowest and the highest id, so that only the partitions between them are read
 with unchanged as materialized (
-    select change.id, change.client, change.old_status, change.status, change.next, change.entries, found.row_address
+    select
+        change.id, change.client, change.old_status, change.status, change.next, change.entries, change.refused,
+        found.row_address
     from unnest($1::jsonb[]) as record
     cross join jsonb_to_record(record) as change (
         id uuid,
@@ -15,7 +18,8 @@ with unchanged as materialized (
         old_status status,
         status status,
         next pending, -- null if the message is finished
-        entries event[]
+        entries event[],
+        refused partly_sent[]
     )
     -- Forces an index lookup per ID, even if the planner estimates that the table is small.
     left join lateral (
@@ -90,6 +94,13 @@ tallied as (
     cross join tally_change(written.id, written.old_status, written.status) as change
     group by change.day, change.status
     having sum(change.n) <> 0
+),
+refusals as (
+    insert into partly_sent (message_id, class, client, provider, recipients)
+    select unchanged.id, refusal.class, unchanged.client, refusal.provider, refusal.recipients
+    from unchanged
+    cross join unnest(unchanged.refused) as refusal
+    on conflict do nothing
 ),
 -- For the other messages, triggers of `pending` stage the status event.
 staged as (

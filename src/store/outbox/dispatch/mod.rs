@@ -217,6 +217,8 @@ pub struct MessageStatus {
     pub priority: Option<Priority>,
     /// Whether an operator has paused that lane.
     pub is_paused: bool,
+    /// Whether it waits for its `send_at`, also while it is held. Filters and the backlog ask the same SQL function.
+    pub is_scheduled: bool,
     /// Whether the message waits in a chain that no running dispatcher has configured.
     pub lacks_dispatcher: bool,
     /// Whether it is held because the database was restored.

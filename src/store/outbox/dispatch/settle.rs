@@ -13,10 +13,7 @@ use super::{
     records::EntryRecord,
     refused_text::{TextFallback, retry_if_refused},
 };
-use crate::{
-    Change, Extent, Lease, Mode, Outbox, SettleResult, Settlement, StoreError,
-    outbox::{change, partly_sent},
-};
+use crate::{Change, Extent, Lease, Mode, Outbox, SettleResult, Settlement, StoreError, outbox::change};
 
 impl Outbox {
     /// Stores the results of rounds, and returns a result for each, in input order.
@@ -89,7 +86,7 @@ impl Outbox {
         let ids = change::distinct(&column(settlements, |settlement| settlement.lease.id.as_uuid()));
         let attempts = settlements.iter().flat_map(|settlement| &settlement.attempts);
         let extent = attempts.map(|attempt| attempt.started_at).min().map_or(Extent::History, Extent::AllSince);
-        let (mut tx, mut changes) = change::begin(&self.database, &ids, Mode::Write, extent).await?;
+        let (tx, mut changes) = change::begin(&self.database, &ids, Mode::Write, extent).await?;
 
         let mut results = Vec::with_capacity(settlements.len());
         let mut ended = Vec::new();
@@ -107,13 +104,7 @@ impl Outbox {
             }
         }
 
-        let written = change::write(&mut tx, &changes).await?;
-        let finished = ended.iter().map(|(index, _)| &changes[*index]);
-        let sent =
-            finished.filter(|change| change.message.row.status == Status::SuccessSent && change.addresses.len() > 1);
-        Box::pin(partly_sent::record(&mut tx, &Vec::from_iter(sent.map(|change| change.id)))).await?;
-        tx.commit().await?;
-        self.count_written(changes.iter().filter(|change| written.contains(&change.id)));
+        self.commit(tx, &mut changes, Mode::Write).await?;
         ended.into_iter().for_each(|(index, settlement)| trace_end(&changes[index], settlement));
         Ok(results)
     }

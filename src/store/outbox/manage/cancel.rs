@@ -90,7 +90,7 @@ impl Outbox {
             }
             change.apply(Event::Canceled(Canceler::Operator));
         }
-        self.commit(tx, &changes, mode).await.map(|()| changes)
+        self.commit(tx, &mut changes, mode).await.map(|()| changes)
     }
 }
 

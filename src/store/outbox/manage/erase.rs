@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use postrider_email::message::{EmailAddress, MessageId, address_key};
+use postrider_email::message::{ERASED_ADDRESS, EmailAddress, MessageId, address_key};
 use postrider_primitives::boxed;
 use uuid::Uuid;
 
@@ -27,9 +27,6 @@ const MAX_ERASED_PER_TRANSACTION: usize = 500;
 /// Planner settings that force index lookups, whatever Postgres estimates the size of a table to be.
 const FORCE_INDEX_LOOKUPS: &str =
     "set local enable_seqscan = off; set local enable_hashjoin = off; set local enable_mergejoin = off;";
-
-/// Replaces an erased address. Nobody can own an address under `.invalid` (RFC 2606, section 2).
-pub const ERASED_ADDRESS: &str = "erased@erased.invalid";
 
 /// Whether messages are erased, or only counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -87,6 +87,12 @@ cleared_delivery as (
         detail = ''
     where message_id = any (array(select id from candidates))
 ),
+cleared_withheld as (
+    update withheld_bounce
+    set detail = ''
+    where message_id = any (array(select id from candidates))
+        and detail is not null
+),
 canceled as (
     update pending
     set

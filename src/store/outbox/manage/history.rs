@@ -8,6 +8,7 @@
 //!
 //! So a reader finds the first and the latest attempt or skip of each provider, and the latest verdict of each
 //! recipient. It can tell whether an outcome occurred never, once or more often, but it cannot count attempts.
+//! Bounces are matched with single attempts, so a message with a bounce is read whole.
 //!
 //! `status.sql` reads the end of a history. The rest has a statement of its own, so that a poll of an ordinary message
 //! does not pay for planning it.
@@ -39,21 +40,21 @@ const BY_HASH: &str = "set local enable_seqscan = off; set local enable_sort = o
 /// An entry of a history, as it is stored.
 pub(crate) struct EntryRow {
     /// Which request the row answers, counted from 1.
-    pub(super) request_number: i64,
-    pub(super) kind: String,
+    pub(crate) request_number: i64,
+    pub(crate) kind: String,
     pub(crate) at: OffsetDateTime,
-    pub(super) round: Option<i32>,
-    pub(super) provider: Option<String>,
-    pub(super) class: Option<String>,
-    pub(super) scope: Option<String>,
-    pub(super) code: Option<String>,
-    pub(super) detail: Option<String>,
-    pub(super) provider_message_id: Option<String>,
-    pub(super) duration_us: Option<i64>,
-    pub(super) offered: Option<Vec<i16>>,
-    pub(super) verdicts: Option<serde_json::Value>,
-    pub(super) skipped: Option<serde_json::Value>,
-    pub(super) cancel_cause: Option<String>,
+    pub(crate) round: Option<i32>,
+    pub(crate) provider: Option<String>,
+    pub(crate) class: Option<String>,
+    pub(crate) scope: Option<String>,
+    pub(crate) code: Option<String>,
+    pub(crate) detail: Option<String>,
+    pub(crate) provider_message_id: Option<String>,
+    pub(crate) duration_us: Option<i64>,
+    pub(crate) offered: Option<Vec<i16>>,
+    pub(crate) verdicts: Option<serde_json::Value>,
+    pub(crate) skipped: Option<serde_json::Value>,
+    pub(crate) cancel_cause: Option<String>,
 }
 
 impl EntryRow {

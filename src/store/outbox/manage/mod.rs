@@ -72,6 +72,7 @@ struct StatusRow {
     chain: String,
     priority: Option<String>,
     is_paused: bool,
+    is_scheduled: bool,
     lacks_dispatcher: bool,
     /// The stored block reason or content fault.
     obstacle: Option<String>,
@@ -339,6 +340,7 @@ impl StatusRow {
             chain: self.chain,
             priority: self.priority.as_deref().map(read_priority).transpose()?,
             is_paused: self.is_paused,
+            is_scheduled: self.is_scheduled,
             lacks_dispatcher: self.lacks_dispatcher,
             is_restored: self.obstacle.as_deref() == Some(RESTORED) && !status.is_failed(),
             content_fault: self.obstacle.as_deref().and_then(ContentFault::parse),

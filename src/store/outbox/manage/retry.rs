@@ -63,7 +63,7 @@ impl Outbox {
             }));
             left -= u64::from(change.is_applied());
         }
-        self.commit(tx, &changes, options.mode).await.map(|()| changes)
+        self.commit(tx, &mut changes, options.mode).await.map(|()| changes)
     }
 }
 

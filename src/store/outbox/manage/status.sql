@@ -30,6 +30,7 @@ select
     coalesce(lane.chain, message.chain) as "chain!",
     lane.priority::text as "priority?",
     coalesce(lane.paused, false) as "is_paused!",
+    pending.is_scheduled is true as "is_scheduled!",
     case
         when pending.status in ('NOT_YET_SENT', 'REQUIRED_RESEND')
             then lane.chain <> all (array(
@@ -96,7 +97,7 @@ cross join lateral (
 left join lateral (
     select
         id, status, due_at, postponed_until, rounds, provider, lane, hold, unknown_since, skipped, obstacle, failed_at,
-        cancel_requested, expire_at
+        cancel_requested, expire_at, is_scheduled(pending) as is_scheduled
     from pending
     where pending.id = wanted.id
     limit 1

@@ -3,11 +3,12 @@
 
 use std::time::Duration;
 
-use postrider_email::delivery::{OutcomeClass, ProviderName};
+use postrider_email::delivery::{HistoryEntry, OutcomeClass, ProviderName, RecipientState, Status};
+use serde::Serialize;
 use time::OffsetDateTime;
-use uuid::Uuid;
 
-use crate::{Outbox, StoreError, database::Tx, day::id_range, error::interval};
+use super::dispatch::history::stored_provider;
+use crate::{Change, Outbox, StoreError, error::interval};
 
 /// How long such a message is counted. It is finished, so an operator cannot end its problem by canceling it.
 pub(super) const MAX_AGE: Duration = Duration::from_hours(3 * 24);
@@ -32,14 +33,36 @@ pub struct PartlySentGroup {
     pub latest: OffsetDateTime,
 }
 
-/// Records the partly sent ones among messages that this transaction has finished as sent. Runs at most one statement.
-pub(super) async fn record(tx: &mut Tx, sent: &[Uuid]) -> sqlx::Result<()> {
-    if sent.is_empty() {
-        return Ok(());
+/// A row of `partly_sent`: the recipients of a message that have one outcome.
+#[derive(Serialize)]
+pub(super) struct RefusedRecipients<'a> {
+    class: &'static str,
+    provider: &'a str,
+    recipients: Vec<u16>,
+}
+
+/// The rows for a message that this change has finished as sent. Whoever has canceled it wants nothing more of it.
+pub(super) fn refused_recipients(change: &Change) -> Vec<RefusedRecipients<'_>> {
+    let status = change.message.row.status;
+    let is_canceled = change.added_entries().iter().any(HistoryEntry::is_cancellation);
+    let mut rows: Vec<RefusedRecipients<'_>> = Vec::new();
+    if status != Status::SuccessSent || status == change.before.status || is_canceled {
+        return rows;
     }
-    let (min_id, max_id) = id_range(sent);
-    sqlx::query_file!("outbox/partly_sent/record.sql", sent, min_id, max_id).execute(tx).await?;
-    Ok(())
+    let history = change.message.history();
+    for (recipient, outcome) in history.recipients().zip(history.outcomes(status)) {
+        let Some(verdict) = outcome.verdict.filter(|_| outcome.state == RecipientState::Rejected) else { continue };
+        let class = verdict.class.as_str();
+        let provider = stored_provider(outcome.provider);
+        match rows.iter_mut().find(|row| row.class == class) {
+            Some(row) => {
+                row.provider = row.provider.max(provider);
+                row.recipients.push(recipient.0);
+            }
+            None => rows.push(RefusedRecipients { class, provider, recipients: vec![recipient.0] }),
+        }
+    }
+    rows
 }
 
 /// Deletes the records that are too old to be counted, in batches.

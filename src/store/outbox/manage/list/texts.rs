@@ -1,7 +1,7 @@
 //! Reads the texts that a search compares. The sender, the subject, the recipients' names and the file names are in the
 //! head of the content.
 
-use postrider_email::message::{MessageId, SubjectPrivacy};
+use postrider_email::message::{ERASED_ADDRESS, MessageId, SubjectPrivacy};
 use postrider_primitives::boxed;
 use postrider_proto::stored;
 use prost::{
@@ -12,7 +12,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use crate::{
-    ERASED_ADDRESS, Metadata, Outbox, StoreError,
+    Metadata, Outbox, StoreError,
     database::{BY_INDEX, Tx},
     day::id_range,
 };

@@ -1,17 +1,14 @@
--- Reads, for each status event, the recipients of its message and the verdicts before the event. Returns a row for each
--- attempt, or a single row for a message without attempts. A removed message has no row.
+-- Reads, for each status event, the recipients of its message and the outcomes before the event. Returns a row for each
+-- outcome, or a single row for a message without one. A removed message has no row.
 --
 --  $1, $2  the message and the ordinal of each event
 --  $3, $4  the lowest and the highest id, so that only the partitions between them are read
 select
     ended.ordinal as "ordinal!",
     case when coalesce(history.row_index, 1) = 1 then message.recipients end as recipients,
-    coalesce(history.kind = 'LATE_OUTCOME', false) as "is_late!",
-    history.provider as "provider?",
-    history.class::text as "class?",
-    history.scope::text as "scope?",
-    history.code as "code?", history.detail as "detail?", history.offered as "offered?",
-    history.verdicts as "verdicts?"
+    history.kind::text as "kind?", history.at as "at?", history.round as "round?", history.provider as "provider?",
+    history.class::text as "class?", history.scope::text as "scope?", history.code as "code?",
+    history.detail as "detail?", history.offered as "offered?", history.verdicts as "verdicts?"
 from unnest($1::uuid[], $2::bigint[]) as ended (id, ordinal)
 cross join lateral (
     select recipients
@@ -24,7 +21,7 @@ cross join lateral (
 left join lateral (
     select
         row_number() over (order by event.ordinal) as row_index,
-        kind, provider, class, scope, code, detail, offered, verdicts
+        kind, at, round, provider, class, scope, code, detail, offered, verdicts
     from event
     where event.message_id = ended.id
         and event.message_id >= $3

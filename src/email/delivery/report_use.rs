@@ -1,0 +1,61 @@
+//! Decides whether a report is stored. Webhooks, suppressions, demotions and automatic copies all follow from stored
+//! reports, and providers also post a bounce or a delay for an email that they have refused.
+
+use super::{
+    History, RecordedEvent, StoredMessage,
+    attribution::{Reply, attempts, attempts_for},
+};
+use crate::message::RecipientIndex;
+
+/// What to do with a report.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ReportUse {
+    /// It can only be about a refusal. The history has that already, and another attempt may deliver the email.
+    Drop,
+    /// It is a bounce after a server error, which is usually a refusal too. It counts once an operator has confirmed that
+    /// the email was sent.
+    AwaitConfirmation,
+    /// It is a bounce that may have overtaken the reply of its attempt.
+    AwaitOutcome,
+    Record,
+}
+
+impl StoredMessage {
+    /// What to do with a report that has just arrived, or was withheld.
+    pub fn report_use(&self, report: &RecordedEvent) -> ReportUse {
+        let is_in_progress = self.row.provider.as_ref() == Some(&report.event.provider)
+            && self.row.begun_at.is_some_and(|begun_at| begun_at <= report.received_at);
+        if is_in_progress && report.is_bounce() {
+            return ReportUse::AwaitOutcome;
+        }
+        if is_in_progress || report.event.kind.shows_delivery() || report.denies_address() {
+            return ReportUse::Record;
+        }
+        let history = self.history();
+        // A report that names no recipient may be about any of them.
+        let meant = history.recipients().filter(|one| report.recipient_index.is_none_or(|named| named == *one));
+        meant.map(|recipient| use_for(history, report, recipient)).max().unwrap_or(ReportUse::Record)
+    }
+}
+
+fn use_for(history: History<'_>, report: &RecordedEvent, recipient: RecipientIndex) -> ReportUse {
+    let attempts = attempts(history.entries, recipient);
+    let about = attempts_for(report, &attempts);
+    let Some(last) = about.last() else { return ReportUse::Record };
+    let has_reply = |reply| about.iter().any(|index| attempts[*index].reply == reply);
+    if has_reply(Reply::Accepted) || has_reply(Reply::Lost) {
+        return ReportUse::Record;
+    }
+    if !has_reply(Reply::ServerError) {
+        return ReportUse::Drop;
+    }
+    // A later attempt may be the one that the operator has confirmed.
+    let is_outdated = attempts[last + 1..].iter().any(|later| later.is_in_doubt() && later.is_at_provider_of(report));
+    if history.is_confirmed(recipient) && !is_outdated {
+        ReportUse::Record
+    } else if report.is_bounce() {
+        ReportUse::AwaitConfirmation
+    } else {
+        ReportUse::Drop
+    }
+}
