@@ -2213,7 +2213,7 @@ CREATE TABLE postrider.withheld_bounce (
     detail text
 );
 
-COMMENT ON TABLE postrider.withheld_bounce IS 'Bounces that wait for the outcome of their attempt, or after a server error for a confirmation. Those that count then move to delivery_event.';
+COMMENT ON TABLE postrider.withheld_bounce IS 'Bounces that wait for the outcome of their attempt, or after a server error for a confirmation. Those that count then move to delivery_event. A row without a bounce_reason is a delay.';
 
 COMMENT ON COLUMN postrider.withheld_bounce.detail IS 'Its text, while it waits for the outcome. Null while it waits for a confirmation.';
 

@@ -74,8 +74,9 @@ pub(super) fn attempts(entries: &[HistoryEntry], recipient: RecipientIndex) -> V
         let Some(reply) = reply(entry, recipient) else { continue };
         let attempt = StoredAttempt { entry, reply };
         // A retry counts the rounds from the beginning, so an earlier takeover can have the same number.
-        match attempts.iter_mut().rfind(|earlier| is_late_outcome_of(entry, earlier.entry)) {
-            Some(takeover) => *takeover = attempt,
+        let is_late = entry.kind == HistoryKind::LateOutcome;
+        match is_late.then(|| attempts.iter().rposition(|earlier| is_takeover_of(earlier.entry, entry))).flatten() {
+            Some(takeover) => attempts[takeover] = attempt,
             None => attempts.push(attempt),
         }
     }
@@ -125,9 +126,6 @@ fn reply(entry: &HistoryEntry, recipient: RecipientIndex) -> Option<Reply> {
     })
 }
 
-fn is_late_outcome_of(late: &HistoryEntry, takeover: &HistoryEntry) -> bool {
-    late.kind == HistoryKind::LateOutcome
-        && takeover.kind == HistoryKind::Reclaim
-        && late.round == takeover.round
-        && late.provider == takeover.provider
+fn is_takeover_of(takeover: &HistoryEntry, late: &HistoryEntry) -> bool {
+    takeover.kind == HistoryKind::Reclaim && takeover.round == late.round && takeover.provider == late.provider
 }

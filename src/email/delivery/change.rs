@@ -48,8 +48,8 @@ pub enum Event<'a> {
     Reclaimed(Reclaim<'a>),
     /// Providers have reported on it.
     Reported(PartialReports),
-    /// A bounce waits for the outcome of the attempt in progress.
-    BounceWithheld,
+    /// A report waits for the outcome of the attempt in progress.
+    ReportWithheld,
     /// An operator says in this text that it was sent.
     Confirmed(&'a str),
     Canceled(Canceler),
@@ -150,7 +150,7 @@ impl StoredMessage {
             Event::Unreadable { token } => self.fail_unreadable(token, now),
             Event::Reclaimed(claim) => self.reclaim(claim, now),
             Event::Reported(partial) => self.settle_reports(partial, now),
-            Event::BounceWithheld => self.list_open_recipients(),
+            Event::ReportWithheld => self.list_open_recipients(),
             Event::Confirmed(text) => self.confirm(text, now),
             Event::Canceled(by) => self.cancel(by, now),
             Event::AutomaticCopyCanceled => self.cancel_automatic_copy(now),
@@ -437,7 +437,7 @@ impl StoredMessage {
     }
 
     /// A row that lists its open recipients is not settled as an ordinary email. So the end of its round passes here,
-    /// where the store looks at the withheld bounce again.
+    /// where the store looks at the withheld report again.
     fn list_open_recipients(&mut self) -> Result<(), Unchanged> {
         self.row.open_recipients = Some(self.open());
         Ok(())
@@ -605,6 +605,7 @@ impl StoredMessage {
             row.due_before_restore = row.due_at.filter(|_| keeps_time).or(Some(now));
             row.wait_reason = Some(WaitReason::Restored);
         }
+        // The SQL function `is_scheduled` says this of a stored row. This row is not stored yet.
         let is_ahead = row.due_before_restore.is_some_and(|due_at| now < due_at);
         let is_scheduled = row.status == Status::NotYetSent && row.skipped.is_empty() && is_ahead;
         row.ask_first |= row.begun_at.is_some();

@@ -180,10 +180,9 @@ impl DeliveryEvent {
     }
 
     /// The index of the event's recipient among the recipients of the message. An event that names no recipient matches
-    /// only if the message has exactly one. An address that the message lacks is that of its erased recipient, if it has
-    /// exactly one.
+    /// only if the message has exactly one. So does any event, if that one is erased.
     pub fn find_recipient(&self, recipients: &[String]) -> Option<usize> {
-        let Some(address) = &self.recipient else {
+        let Some(address) = self.recipient.as_ref().filter(|_| recipients != [ERASED_ADDRESS]) else {
             return if recipients.len() == 1 { Some(0) } else { None };
         };
         if let Some(index) = recipients.iter().position(|recipient| recipient == address.as_str()) {
@@ -192,9 +191,7 @@ impl DeliveryEvent {
 
         // Some providers report addresses in lower case.
         let key = address.key();
-        let mut erased = (0..recipients.len()).filter(|index| recipients[*index] == ERASED_ADDRESS);
-        let found = recipients.iter().position(|recipient| address_key(recipient) == key);
-        found.or_else(|| erased.next().filter(|_| erased.next().is_none()))
+        recipients.iter().position(|recipient| address_key(recipient) == key)
     }
 }
 

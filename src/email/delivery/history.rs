@@ -45,7 +45,7 @@ impl<'a> History<'a> {
         RecipientHistory::new(self, recipient, None).reach()
     }
 
-    /// The report that displays show for a recipient: the latest, among those that its [`Reach`] has not overruled.
+    /// The report that displays show for a recipient: the latest, except those that would contradict its [`Reach`].
     pub fn latest_report(self, recipient: RecipientIndex) -> Option<&'a DeliveryEvent> {
         if self.reports.is_empty() {
             return None;

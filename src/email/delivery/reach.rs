@@ -79,14 +79,15 @@ impl<'a> RecipientHistory<'a> {
 
     pub(super) fn reach(&self) -> Reach {
         let verdicts = (0..self.attempts.len()).map(|index| self.verdict(index));
-        verdicts.chain(self.confirmation()).chain(self.delivery_without_attempt()).max().unwrap_or(Reach::No)
+        verdicts.chain(self.confirmation()).chain(self.reports_without_attempt()).max().unwrap_or(Reach::No)
     }
 
-    /// The latest report, among those that the answer has not overruled.
+    /// The latest report, except those that would contradict the answer. The bounce of a needless later attempt stays, since
+    /// the result says that the email was delivered all the same.
     pub(super) fn latest_report(&self) -> Option<&'a DeliveryEvent> {
         let reach = self.reach();
         let stands = |report: &&Report<'a>| match reach {
-            Reach::Delivered => true,
+            Reach::Delivered => !report.recorded.is_bounce() || !self.is_before_delivery(report),
             Reach::Accepted => report.is_delay() && report.attempts.iter().any(|it| self.verdict(*it) != Reach::No),
             Reach::Maybe(_) | Reach::No => !report.recorded.event.kind.shows_delivery(),
         };
@@ -106,6 +107,13 @@ impl<'a> RecipientHistory<'a> {
         })
     }
 
+    /// Whether a delivered attempt has followed all that the report can be about.
+    fn is_before_delivery(&self, report: &Report<'_>) -> bool {
+        let first_later = report.attempts.last().map_or(0, |last| last + 1);
+        (first_later..self.attempts.len()).any(|later| self.verdict(later) == Reach::Delivered)
+    }
+
+    /// Whether this attempt has reached the recipient. The type `Verdict` is only the reply to it.
     fn verdict(&self, index: usize) -> Reach {
         let attempt = self.attempts[index];
         let reports = Vec::from_iter(self.about(index).map(|report| report.recorded));
@@ -124,10 +132,12 @@ impl<'a> RecipientHistory<'a> {
                 Reach::Maybe(Doubt::Disputed)
             }
             Some(Arrival::Bounced) => Reach::Maybe(doubt),
-            None if attempt.reply == Reply::Accepted => self.taken_by_one_of(&[index]),
+            None if attempt.reply == Reply::Accepted => {
+                self.taken_by_one_of(&self.with_earlier_losses(index)).unwrap_or(Reach::Maybe(Doubt::LostReply))
+            }
             None => {
                 let delays = self.about(index).filter(|delay| self.shows_acceptance(delay));
-                delays.map(|delay| self.taken_by_one_of(&delay.attempts)).fold(Reach::Maybe(doubt), Reach::max)
+                delays.filter_map(|delay| self.taken_by_one_of(&delay.attempts)).fold(Reach::Maybe(doubt), Reach::max)
             }
         }
     }
@@ -135,11 +145,11 @@ impl<'a> RecipientHistory<'a> {
     /// An operator says that one of the attempts in doubt has sent the email.
     fn confirmation(&self) -> Option<Reach> {
         let in_doubt = (0..self.attempts.len()).filter(|index| self.attempts[*index].is_in_doubt());
-        self.is_confirmed.then(|| self.taken_by_one_of(&Vec::from_iter(in_doubt)))
+        self.is_confirmed.then(|| self.taken_by_one_of(&Vec::from_iter(in_doubt))).flatten()
     }
 
     /// A delivery counts even if its attempt is still running, or if the provider has said that it refuses the email.
-    fn delivery_without_attempt(&self) -> Option<Reach> {
+    fn reports_without_attempt(&self) -> Option<Reach> {
         let reports = self.reports.iter().filter(|report| report.attempts.is_empty());
         Some(match arrival(&Vec::from_iter(reports.map(|report| report.recorded)))? {
             Arrival::Delivered => Reach::Delivered,
@@ -148,17 +158,25 @@ impl<'a> RecipientHistory<'a> {
         })
     }
 
-    /// What it is worth to know that one of these attempts has taken the email. Nothing, if that one may have bounced.
-    fn taken_by_one_of(&self, attempts: &[usize]) -> Reach {
+    /// What follows if one of these attempts has taken the email; `None` if that one may have bounced.
+    fn taken_by_one_of(&self, attempts: &[usize]) -> Option<Reach> {
         let is_about_one = |report: &Report<'_>| report.attempts.iter().any(|index| attempts.contains(index));
         let is_denied = !attempts.is_empty() && attempts.iter().all(|index| self.is_address_denied(*index));
         if is_denied || self.bounces().any(is_about_one) {
-            Reach::No
+            None
         } else if self.unnamed_bounces.iter().any(is_about_one) {
-            Reach::Maybe(Doubt::UnnamedBounce)
+            Some(Reach::Maybe(Doubt::UnnamedBounce))
         } else {
-            Reach::Accepted
+            Some(Reach::Accepted)
         }
+    }
+
+    /// An accepted attempt, and those before it that have lost their reply at its provider. A provider that recognizes a
+    /// retry accepts it without sending the email again.
+    fn with_earlier_losses(&self, index: usize) -> Vec<usize> {
+        let provider = &self.attempts[index].entry.provider;
+        let is_lost_there = |it: &StoredAttempt<'_>| it.reply == Reply::Lost && it.entry.provider == *provider;
+        (0..index).filter(|earlier| is_lost_there(&self.attempts[*earlier])).chain([index]).collect()
     }
 
     /// Whether a bounce or a delay shows that its provider has taken the email. Providers also report the emails that

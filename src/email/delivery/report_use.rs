@@ -15,7 +15,7 @@ pub enum ReportUse {
     /// It is a bounce after a server error, which is usually a refusal too. It counts once an operator has confirmed that
     /// the email was sent.
     AwaitConfirmation,
-    /// It is a bounce that may have overtaken the reply of its attempt.
+    /// It may have overtaken the reply of its attempt.
     AwaitOutcome,
     Record,
 }
@@ -23,12 +23,14 @@ pub enum ReportUse {
 impl StoredMessage {
     /// What to do with a report that has just arrived, or was withheld.
     pub fn report_use(&self, report: &RecordedEvent) -> ReportUse {
-        let is_in_progress = self.row.provider.as_ref() == Some(&report.event.provider)
-            && self.row.begun_at.is_some_and(|begun_at| begun_at <= report.received_at);
-        if is_in_progress && report.is_bounce() {
+        if report.event.kind.shows_delivery() {
+            return ReportUse::Record;
+        }
+        let is_asked = self.row.provider.as_ref() == Some(&report.event.provider);
+        if is_asked && self.row.begun_at.is_some_and(|begun_at| begun_at <= report.received_at) {
             return ReportUse::AwaitOutcome;
         }
-        if is_in_progress || report.event.kind.shows_delivery() || report.denies_address() {
+        if report.denies_address() {
             return ReportUse::Record;
         }
         let history = self.history();

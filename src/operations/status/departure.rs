@@ -23,7 +23,7 @@ pub struct Departure {
 }
 
 impl Departure {
-    /// `None` unless a provider has accepted the recipient, or an operator has confirmed that.
+    /// `None` unless a reply, a report or an operator says that a provider has taken the email.
     pub(crate) fn of(message: &MessageStatus, recipient: RecipientIndex) -> Option<Self> {
         let history = message.history();
         let handover = history.handover(recipient)?;

@@ -24,7 +24,7 @@ pub struct Recipient<'a> {
     pub provider: Option<&'a ProviderName>,
     /// Whether only an operator says that it was sent.
     pub is_confirmed: bool,
-    /// The latest delivery event for this recipient that its result has not overruled.
+    /// The latest delivery event for this recipient, except those that would contradict its result.
     pub delivery: Option<&'a DeliveryEvent>,
 }
 

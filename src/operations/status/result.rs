@@ -138,6 +138,7 @@ pub(crate) fn own_results(message: &MessageStatus) -> Vec<(Fate, RecipientEmailR
             }
             // A report shows that a provider has it, although the message was canceled or has expired.
             (EmailResult::NotArrived | EmailResult::Unknown, Reach::Accepted) => (EmailResult::Sent, ""),
+            (_, Reach::No) if fate.fate == Fate::Delayed => (EmailResult::NotArrived, "the provider did not take it"),
             // This status has its own reason, such as an answer that was not understood.
             (EmailResult::Unknown, _) => (EmailResult::Unknown, fate.reason),
             (_, Reach::Maybe(doubt)) => (EmailResult::Unknown, doubt_reason(message, doubt, fate.fate)),

@@ -64,7 +64,7 @@ impl EventRecorder {
     #[boxed]
     pub async fn record(&self, mut events: Vec<IncomingEvent>, others: &[ProviderName]) -> Result<(), StoreError> {
         self.log.match_provider_ids(&mut events, others).await?;
-        self.log.keep_back(&mut events).await?;
+        self.log.retain_recordable(&mut events).await?;
         if events.is_empty() {
             return Ok(());
         }

@@ -1,7 +1,7 @@
 //! Keeps back the bounces and delays that may only repeat a provider's refusal. [`StoredMessage::report_use`] says which
 //! ones those are.
 //!
-//! Some bounces wait in `withheld_bounce`, where nobody sees them: for the outcome of their attempt, or for an operator's
+//! Some wait in `withheld_bounce`, where nobody sees them: for the outcome of their attempt, or for an operator's
 //! confirmation. Each change of their message looks at them again. A row has no address. It keeps its text, which may
 //! quote one, only while it waits for the outcome.
 //!
@@ -25,7 +25,7 @@ use super::{
 };
 use crate::{Change, Extent, Mode, Outbox, StoreError, database::Tx, outbox::change};
 
-/// A row of `withheld_bounce`.
+/// A row of `withheld_bounce`. One without a `bounce_reason` is a delay.
 struct WithheldBounce {
     message_id: Uuid,
     fingerprint: i64,
@@ -42,8 +42,8 @@ struct WithheldBounce {
 }
 
 impl Outbox {
-    /// Looks again at the bounces that wait for an outcome. The end of a round does that too, but an attempt can also end
-    /// with its process. Runs one SQL statement if there is no such bounce.
+    /// Looks again at the reports that wait for an outcome. The end of a round does that too, but an attempt can also end
+    /// with its process. Runs one SQL statement if there is no such report.
     #[boxed]
     pub async fn release_withheld_bounces(&self) -> Result<(), StoreError> {
         let pool = &self.database().general_pool;
@@ -56,7 +56,7 @@ impl Outbox {
 
 impl EventLog {
     /// Leaves the events that are to be recorded. Runs no statement if none is a bounce or a delay of a message.
-    pub(super) async fn keep_back(&self, events: &mut Vec<IncomingEvent>) -> Result<(), StoreError> {
+    pub(super) async fn retain_recordable(&self, events: &mut Vec<IncomingEvent>) -> Result<(), StoreError> {
         let mut messages = self.read_and_withhold(events, Mode::DryRun).await?;
         // Under the lock, an outcome or a confirmation either finds the bounce, or is found here.
         if events.iter().any(|incoming| is_wait(report_use(incoming, &messages))) {
@@ -84,7 +84,7 @@ impl EventLog {
         Ok(all)
     }
 
-    /// Records or drops the withheld bounces of these locked messages that need not wait any more, and applies them.
+    /// Records or drops the withheld reports of these locked messages that need not wait any more, and applies them.
     pub(crate) async fn release_withheld(&self, tx: &mut Tx, changes: &mut [Change]) -> sqlx::Result<StoredEvents> {
         let mut released = Vec::new();
         for row in read_withheld(tx, changes).await? {
@@ -100,7 +100,7 @@ impl EventLog {
                     released.push((row.to_incoming(report.event.clone()), row));
                     change.message.reports.push(report);
                     // It may be all that is known of an attempt whose reply was lost.
-                    change.apply_unasked(Event::Reported(PartialReports::Ignore)).ok();
+                    change.apply_without_result(Event::Reported(PartialReports::Ignore)).ok();
                 }
             }
         }
@@ -113,7 +113,7 @@ impl EventLog {
             recipient_index: row.recipient().map(|recipient| recipient.0.into()),
             ..MatchedEvent::new(incoming, &messages)
         }));
-        // No bounce is a complaint, so their scope does not matter.
+        // None of them is a complaint, so their scope does not matter.
         let counts = self.insert_events(tx, &matched, ComplaintScope::Client).await?;
         Ok(StoredEvents { counts, messages })
     }
@@ -140,8 +140,9 @@ impl WithheldBounce {
     }
 
     fn to_report(&self, message: &Change) -> sqlx::Result<RecordedEvent> {
+        let kind = if self.bounce_reason.is_some() { DeliveryEventKind::Bounced } else { DeliveryEventKind::Delayed };
         let stored = EventRow {
-            kind: DeliveryEventKind::Bounced.as_str().to_owned(),
+            kind: kind.as_str().to_owned(),
             bounce_reason: self.bounce_reason.clone(),
             permanent: self.permanent,
             cause: self.cause.clone(),
@@ -222,7 +223,7 @@ async fn withhold(tx: &mut Tx, events: &[IncomingEvent], messages: &mut [Change]
         let report = as_report(incoming, change);
         let detail = match change.message.report_use(&report) {
             ReportUse::AwaitOutcome => {
-                change.apply(Event::BounceWithheld);
+                change.apply(Event::ReportWithheld);
                 Some(one_line(&report.event.detail, Verdict::DETAIL_LIMIT))
             }
             ReportUse::AwaitConfirmation => None,

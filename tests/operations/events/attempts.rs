@@ -42,7 +42,7 @@ impl Site {
 
     /// Posts a report that is stamped at the start of the first attempt.
     async fn post_about_first_attempt(&self, id: &str, mut report: IncomingEvent) {
-        report.event.at = at(self.app.status(id).await.events[0].at);
+        report.event.at = at(self.app.status(id).await.events[0].started_at);
         record(&self.app.database, vec![report]).await;
     }
 
@@ -78,6 +78,7 @@ async fn the_bounce_of_a_rejection_is_not_held_against_the_retry() {
     site.app.wait_for(&id, Status::SuccessSent).await;
 
     site.assert_is_not_sent_again(&id, EmailResult::Sent, "SENT").await;
+    assert!(site.run("list --delivery none").await.contains(&id));
     site.post_delivery(&id).await;
     site.assert_is_not_sent_again(&id, EmailResult::Delivered, "DELIVERED").await;
     site.app.finish().await;
@@ -117,6 +118,18 @@ async fn an_email_has_left_by_the_attempt_whose_delivery_is_reported_even_after_
         assert_eq!((&*row["provider"], &*row["sent_utc"]), ("first", "2026-01-02 03:04:05"), "{csv}");
         site.app.finish().await;
     }
+}
+
+#[tokio::test]
+async fn a_canceled_email_whose_delay_is_reported_is_in_the_list_of_sent_ones() {
+    let site = Site::alone("status:502").await;
+    let id = site.sent_until(email_to(ADA), Status::RequiredResend).await;
+    site.cancel_as_operator(&id).await;
+    record(&site.app.database, vec![event(id.parse().unwrap(), "first", Delayed, ADA)]).await;
+
+    assert_eq!(site.result(&id).await, EmailResult::Sent);
+    assert!(site.run("list --result sent").await.contains(&id));
+    site.app.finish().await;
 }
 
 #[tokio::test]

@@ -67,9 +67,6 @@ async fn the_automatic_copy_follows_both_bounces_and_avoids_the_provider_that_wa
     let at_backup = event(id.parse().unwrap(), "backup", Bounced, ADA);
     let mut blocked = event(id.parse().unwrap(), "first", Bounced, ADA);
     blocked.event.cause = Some(EventCause::Ip);
-    record(&database, vec![blocked.clone()]).await;
-    assert_eq!(service.status(&id).await.result(), EmailResult::Sent, "the backup has accepted it");
-    blocked.deduplication_key = "again".into();
     blocked.event.at += Duration::from_secs(1);
     record(&database, vec![at_backup, blocked]).await;
 

@@ -63,7 +63,7 @@ const DELIVERIES: [&str; 3] = ["delivers", "delivers beside a bounce", "delivers
 
 /// The events that follow an answer, if it is an acceptance.
 fn reports(answer: &str, id: &str, address: &str) -> Vec<IncomingEvent> {
-    let report = |provider, kind, second| {
+    let report = |provider, kind, second: u64| {
         let mut report = event(id.parse().unwrap(), provider, kind, address);
         // Some seconds pass before the receiver answers.
         report.event.at += Duration::from_secs(5 + second);

@@ -93,6 +93,7 @@ fn a_recipient_has_the_email_or_may_have_it_or_does_not() {
         ("a:503, a:accepted, a:blocked@0", Reach::Accepted),
         ("a:503, a:lost, a:delayed@0", lost),
         ("a:lost, a:delayed", Reach::Accepted),
+        ("a:lost, a:accepted, a:blocked@0", lost),
         ("a:lost, b:accepted, a:blocked", Reach::Accepted),
         ("a:rejected, a:no such address, a:accepted", Reach::Accepted),
         ("a:rejected, b:accepted, a:no such address@0", Reach::Accepted),
@@ -157,6 +158,8 @@ fn displays_show_no_report_that_the_answer_has_overruled() {
         ("a:rejected, a:no such address, a:accepted, a:delivered", Some(Delivered)),
         ("a:lost, b:accepted, b:delayed, a:blocked", Some(Delayed)),
         ("a:503, a:delayed, b:accepted", None),
+        ("a:lost, b:accepted, b:delivered, a:blocked", Some(Delivered)),
+        ("a:500, b:accepted, a:delivered, b:blocked", Some(Bounced)),
         ("a:accepted, a:blocked, a:delivered", Some(Bounced)),
     ] {
         assert_eq!(ask(text, |history| history.latest_report(ONE).map(|event| event.kind)), expected, "{text}");

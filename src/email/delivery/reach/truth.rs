@@ -6,7 +6,8 @@
 //!
 //! - **A report after a lost reply is believed.** The provider may have refused the email and reported that, but nearly
 //!   always it has taken the email. Otherwise each such email would be sent twice.
-//! - **An operator is believed,** who confirms an email after one attempt has bounced, while another is in doubt.
+//! - **An operator is believed,** who confirms an email after a server error has bounced, while a later attempt at that
+//!   provider is in doubt.
 
 use std::time::Duration;
 
@@ -358,13 +359,20 @@ impl World {
 
     fn may_be_only_taker_and_bounced(&self, index: usize) -> bool {
         let call = self.calls[index];
-        let mut others = self.calls.iter().enumerate().filter(|(other, _)| *other != index);
+        let is_retry_there = |other: usize| other > index && self.calls[other].provider == call.provider;
+        // A provider that recognizes the retry of a lost reply accepts it, and takes no second email.
+        let may_be_recognized =
+            |other: usize| call.reply == Reply::Lost && is_retry_there(other) && self.calls[other].report.is_none();
+        let mut others = (0..self.calls.len()).filter(|other| *other != index);
         // The second exception.
-        let is_other_confirmed = self.is_confirmed() && self.has_doubt_to_confirm() && self.is_confirmed_after(index);
+        let is_retry_confirmed = self.is_confirmed()
+            && self.is_confirmed_after(index)
+            && call.reply == Reply::ServerError
+            && others.clone().any(|other| is_retry_there(other) && self.calls[other].reply.is_in_doubt());
         call.report.is_some()
             && call.truths().contains(&Truth::Bounces)
-            && others.all(|(_, other)| !other.is_certainly_taken())
-            && !is_other_confirmed
+            && others.all(|other| !self.calls[other].is_certainly_taken() || may_be_recognized(other))
+            && !is_retry_confirmed
     }
 
     /// Whether the operator could see at the provider what the report of this call tells.

@@ -52,7 +52,7 @@ pub struct Change {
     pub(crate) trace: TraceContext,
     /// The row's `xmin`, which changes with every update of the row.
     pub(crate) version: Option<String>,
-    /// Whether a bounce of it waits in `withheld_bounce`.
+    /// Whether a report on it waits in `withheld_bounce`.
     pub(crate) has_withheld_bounce: bool,
     stored_entries: usize,
     /// The index of the entry that has finished the message, if that is not stored yet.
@@ -80,12 +80,12 @@ pub(crate) enum Extent {
 
 impl Change {
     pub(crate) fn apply(&mut self, event: Event<'_>) {
-        let result = self.apply_unasked(event);
+        let result = self.apply_without_result(event);
         self.results.push(result);
     }
 
     /// Applies an event that the caller has not asked for, so it is not among the `results`.
-    pub(crate) fn apply_unasked(&mut self, event: Event<'_>) -> Result<(), Unchanged> {
+    pub(crate) fn apply_without_result(&mut self, event: Event<'_>) -> Result<(), Unchanged> {
         let status = self.message.row.status;
         let result = self.message.apply(event, self.now);
         if self.message.row.status != status && self.message.row.status.is_finished() {
@@ -175,7 +175,7 @@ impl Outbox {
     }
 
     /// Writes the changes, unless it is a dry run, and ends the transaction. Any change can end the wait of a withheld
-    /// bounce.
+    /// report.
     pub(crate) async fn commit(&self, mut tx: Tx, changes: &mut [Change], mode: Mode) -> sqlx::Result<()> {
         if mode == Mode::DryRun {
             return tx.commit().await;

@@ -250,7 +250,10 @@ where (statuses is null or state.status = any (statuses::status[]))
         results is null
         or 'PENDING' = any (results) and (is_queued or has_bounce or has_relatives)
         or 'SENT' = any (results)
-            and (has_relatives or (has_bounce or arrivals < cardinality(message.recipients)) and has_acceptance)
+            and (
+                has_relatives
+                or (has_bounce or arrivals < cardinality(message.recipients)) and (has_acceptance or has_events)
+            )
         or 'DELIVERED' = any (results) and (arrivals > 0 or has_relatives)
         or 'NOT_ARRIVED' = any (results) and may_be_missed
         or 'UNKNOWN' = any (results)
@@ -259,7 +262,7 @@ where (statuses is null or state.status = any (statuses::status[]))
     and case delivery
         when 'NOT_ARRIVED' then may_be_missed
         when 'UNSENT' then not (is_queued or is_accepted_for_all)
-        when 'NONE' then reported < cardinality(message.recipients) and has_acceptance
+        when 'NONE' then (has_bounce or reported < cardinality(message.recipients)) and has_acceptance
         else true
     end
     and case is_canceled
