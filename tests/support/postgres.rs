@@ -197,13 +197,17 @@ impl Database {
         .await
         .expect("the tables");
         let mut matching = Vec::new();
-        for (table, column, is_bytes) in columns {
-            let text = if is_bytes { format!("encode({column}, 'escape')") } else { format!("{column}::text") };
-            let sql = format!("select exists (select from {table} where position(lower($1) in lower({text})) > 0)");
+        for of_table in columns.chunk_by(|one, next| one.0 == next.0) {
+            let table = &of_table[0].0;
+            let tests = of_table.iter().map(|(_, column, is_bytes)| {
+                let text = if *is_bytes { format!("encode({column}, 'escape')") } else { format!("{column}::text") };
+                format!("bool_or(position(lower($1) in lower({text})) > 0) is true")
+            });
+            let sql = format!("select array[{}] from {table}", Vec::from_iter(tests).join(", "));
             let found = sqlx::query_scalar(AssertSqlSafe(sql)).bind(word).fetch_one(&self.sql).await;
-            if found.expect("the statement is right") {
-                matching.push(format!("{table}.{column}"));
-            }
+            let found: Vec<bool> = found.expect("the statement is right");
+            let columns = of_table.iter().zip(found).filter(|(_, is_found)| *is_found);
+            matching.extend(columns.map(|((_, column, _), _)| format!("{table}.{column}")));
         }
         matching
     }
