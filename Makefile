@@ -121,7 +121,7 @@ model:
 	cargo test --locked --test store $(MODEL_TEST) -- --ignored --nocapture
 
 histories:
-	POSTRIDER_TEST_HISTORIES=0..10000 cargo test --locked --test dispatch generated_histories -- --ignored --nocapture
+	POSTRIDER_TEST_HISTORIES=0..10000 cargo test --locked --test dispatch histories:: -- --include-ignored --nocapture
 
 fingerprints:
 	POSTRIDER_TEST_HISTORIES=0..2000 cargo test --locked --test dispatch generated_histories_keep_every_promise -- \

@@ -10,7 +10,7 @@ use super::{
     history::{Account, DAY, Domain, Email, Fault, Flaw, HOUR, History, Kind, MINUTE, SECOND, TEMPORARY_FAULTS},
     print_if_alone,
     provider::Call,
-    seeds,
+    sample, seeds,
     world::{self, Run},
 };
 
@@ -136,15 +136,13 @@ fn a_restart_of_the_relay_does_not_end_an_email_that_its_451_has_singled_out() {
 #[test]
 #[ignore = "slow"]
 fn a_backup_that_loses_the_same_replies_adds_one_copy_at_most() {
-    for kind in [Kind::Api, Kind::Relay] {
-        for count in 1..=3 {
-            for (hangs, seconds) in [(false, 5), (true, 5), (false, 55), (true, 55)] {
-                let (further, tenth_at) = further_copies(&vec![Account::healthy(kind); count], hangs, SECOND * seconds);
-                // The tenth round can fall on a backup that has had too few other emails to single this one out.
-                let max = usize::from(tenth_at > 0);
-                assert!(further <= max, "{further}: {count} of {kind:?}, {hangs}, {seconds}");
-            }
-        }
+    let chains = [Kind::Api, Kind::Relay].into_iter().flat_map(|kind| (1..=3).map(move |count| (kind, count)));
+    let cases = chains.flat_map(|chain| [(false, 5), (true, 5), (false, 55), (true, 55)].map(|loss| (chain, loss)));
+    for ((kind, count), (hangs, seconds)) in sample(cases, 5) {
+        let (further, tenth_at) = further_copies(&vec![Account::healthy(kind); count], hangs, SECOND * seconds);
+        // The tenth round can fall on a backup that has had too few other emails to single this one out.
+        let max = usize::from(tenth_at > 0);
+        assert!(further <= max, "{further}: {count} of {kind:?}, {hangs}, {seconds}");
     }
 }
 

@@ -73,9 +73,14 @@ fn assert_promises(history: &History) -> world::Run {
 }
 
 fn seeds() -> Range<u64> {
-    let Ok(range) = env::var("POSTRIDER_TEST_HISTORIES") else { return 0..100 };
+    let Ok(range) = env::var("POSTRIDER_TEST_HISTORIES") else { return 0..20 };
     let (start, end) = range.split_once("..").expect("a range, such as 0..1000");
     start.parse().unwrap()..end.parse().unwrap()
+}
+
+/// Every `step`-th of these cases, or all of them for `make histories`.
+fn sample<T>(cases: impl IntoIterator<Item = T>, step: usize) -> impl Iterator<Item = T> {
+    cases.into_iter().step_by(if env::var_os("POSTRIDER_TEST_HISTORIES").is_some() { 1 } else { step })
 }
 
 /// Prints all calls, if only one history is run.
@@ -114,7 +119,7 @@ fn a_sample_of_histories_keeps_every_promise() {
 
 #[test]
 fn a_history_runs_the_same_way_each_time() {
-    for seed in 0..4 {
+    for seed in sample(0..4, 2) {
         let history = History::generate(seed);
         assert_eq!(world::run(&history, seed).fingerprint(), world::run(&history, seed).fingerprint(), "seed {seed}");
     }
@@ -179,7 +184,8 @@ fn assert_generated(
     // A few histories, or another choice of them, may lack the rare faults.
     if seeds().start == 0 {
         for &(promise, min) in min_assertions {
-            assert!(reached[promise] >= min * (seeds().count() / 100), "`{promise}` is hardly reached");
+            let count = reached.get(promise).copied().unwrap_or(0);
+            assert!(count >= min * seeds().count() / 100, "`{promise}` is hardly reached");
         }
     }
 }
@@ -409,7 +415,7 @@ fn an_email_does_not_leave_a_slow_relay_for_a_backup_that_has_failed_since_its_d
     let backup = Account::healthy(Kind::Api).with(Fault::Greylists(DAY), Duration::ZERO..20 * SECOND);
     let backup = backup.with(Fault::AsksToWait, 20 * SECOND..DAY);
     let emails = vec![Email::ordinary(SECOND), Email::ordinary(35 * SECOND)];
-    let run = world::run(&History { providers: vec![first, backup], emails }, 0);
+    let run = world::run_for(&History { providers: vec![first, backup], emails }, 0, 5 * MINUTE);
     assert!(run.fates[0].end.unwrap().1 < 90 * SECOND, "{:?}", run.calls);
 }
 

@@ -7,6 +7,7 @@ use postrider_email::delivery::Status;
 use super::{
     assert_promises,
     history::{Account, DAY, Domain, Email, FEATURES, Fault, Feature, Generator, HOUR, History, Kind, MINUTE, SECOND},
+    sample,
     world::{self, Run},
 };
 
@@ -50,18 +51,21 @@ fn assert_survives_outage(fault: Fault, backup: Kind, backups: usize, feature: F
 
 #[test]
 fn an_email_that_the_backup_refuses_survives_an_outage_of_an_hour() {
-    for feature in FEATURES {
+    for feature in sample(FEATURES, 2) {
         assert_survives_outage(DOWN, Kind::Relay, 1, feature);
     }
 }
 
+/// The sample has each fault, each feature and each kind of backup.
 #[test]
 #[ignore = "slow"]
 fn an_email_that_all_backups_refuse_survives_every_kind_of_outage() {
-    for fault in [Fault::Down { fails_checks: false }, Fault::Silent, Fault::QuotaUsedUp, Fault::WrongKey] {
-        for feature in FEATURES {
-            assert_survives_outage(fault, Kind::Relay, 1, feature);
-            assert_survives_outage(fault, Kind::Api, 2, feature);
+    let faults = [Fault::Down { fails_checks: false }, Fault::Silent, Fault::QuotaUsedUp, Fault::WrongKey];
+    let kinds = [(Kind::Relay, 1), (Kind::Api, 2)];
+    let cases = faults.into_iter().flat_map(|fault| FEATURES.map(|feature| (fault, feature)));
+    for (index, (fault, feature)) in sample(cases, 5).enumerate() {
+        for (kind, backups) in sample([kinds[index % 2], kinds[1 - index % 2]], 2) {
+            assert_survives_outage(fault, kind, backups, feature);
         }
     }
 }
@@ -126,7 +130,7 @@ fn a_code_reaches_a_backup_that_is_repaired_in_the_first_half_of_its_time() {
 #[test]
 fn the_emails_of_a_refused_sender_leave_as_soon_as_any_of_them_gets_through() {
     let mut first_repairs = [0; 2];
-    for seed in 0..40 {
+    for seed in sample(0..40, 5) {
         let mut generator = Generator::new(seed);
         let [recovery, verified] = [(); 2].map(|()| generator.time(10 * MINUTE..2 * HOUR));
         let first = generator.account().with(DOWN, Duration::ZERO..recovery);
@@ -160,5 +164,6 @@ fn the_emails_of_a_refused_sender_leave_as_soon_as_any_of_them_gets_through() {
             );
         }
     }
-    assert!(first_repairs.iter().all(|count| *count >= 10), "{first_repairs:?}");
+    let total: usize = first_repairs.iter().sum();
+    assert!(first_repairs.iter().all(|count| *count >= total / 4), "{first_repairs:?}");
 }

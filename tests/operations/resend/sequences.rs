@@ -157,7 +157,7 @@ fn take(mailboxes: &Mailboxes, request: &Value) -> (Vec<Value>, Vec<IncomingEven
 }
 
 fn seeds() -> Range<u64> {
-    let Ok(range) = env::var("POSTRIDER_TEST_SEQUENCES") else { return 0..36 };
+    let Ok(range) = env::var("POSTRIDER_TEST_SEQUENCES") else { return 0..12 };
     let (start, end) = range.split_once("..").expect("a range, such as 0..1000");
     start.parse().unwrap()..end.parse().unwrap()
 }
