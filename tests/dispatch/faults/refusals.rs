@@ -2,7 +2,7 @@
 
 use std::{net::SocketAddr, time::Duration};
 
-use futures_util::{StreamExt, future::join_all, stream};
+use futures_util::{StreamExt, stream};
 use postrider_devtools::sandbox::smtp::SmtpServer;
 use postrider_proto::v1::{
     GetStatusResponse, Priority, Problem, ProblemSeverity, ProviderCondition, SendEmailRequest, Status,
@@ -15,46 +15,45 @@ use postrider_test_support::{
     setup::Setup,
     smtp_peer::{Script, SmtpPeer},
 };
-use tokio::{sync::Mutex, time::sleep};
+use tokio::time::sleep;
 
 use super::relay;
 
 const UNKNOWN_WORDS: &str = "the moon is in the wrong phase";
 
-const CODES: [&str; 22] = [
-    "421 4.7.0",
-    "450",
-    "450 4.1.2",
-    "450 4.2.0",
-    "450 4.2.1",
-    "450 4.7.1",
-    "451 4.3.0",
-    "451 4.4.3",
-    "452 4.2.2",
-    "452 4.5.3",
-    "454 4.7.0",
-    "530 5.7.0",
-    "550",
-    "550 5.1.1",
-    "550 5.4.1",
-    "550 5.7.1",
-    "552 5.2.2",
-    "552 5.3.4",
-    "553 5.1.8",
-    "554",
-    "554 5.6.0",
-    "554 5.7.1",
-];
-
-const RECIPIENT_PREFIXES: [&str; 3] = ["Recipient address rejected: ", "Recipient rejected: ", "Address rejected: "];
-
-const OTHER_PREFIXES: [&str; 6] = [
-    "",
-    "Sender address rejected: ",
-    "Client host rejected: ",
-    "Helo command rejected: ",
-    "Requested action not taken: mailbox unavailable ",
-    "host mx.example.net said: ",
+/// The start of a reply for each meaning that it can have at its stage, and whether it names a fault of the mailbox.
+/// The tests of `classify.rs` try all combinations of stages, codes and prefixes.
+const REPLIES: &[(&str, &str, bool)] = &[
+    ("mail", "421 4.7.0", false),
+    ("mail", "450", false),
+    ("mail", "450 4.7.1", false),
+    ("mail", "530 5.7.0", false),
+    ("mail", "550", false),
+    ("mail", "550 5.1.1", false),
+    ("mail", "554 5.7.1 Client host rejected:", false),
+    ("rcpt", "421 4.7.0", false),
+    ("rcpt", "450", false),
+    ("rcpt", "450 4.1.2 Recipient address rejected:", false),
+    ("rcpt", "450 host mx.example.net said:", false),
+    ("rcpt", "451 4.3.0", false),
+    ("rcpt", "452 4.5.3", false),
+    ("rcpt", "530 5.7.0", false),
+    ("rcpt", "550", false),
+    ("rcpt", "550 5.1.1", true),
+    ("rcpt", "552 5.3.4", false),
+    ("rcpt", "553 5.1.8 Sender address rejected:", false),
+    ("rcpt", "554 5.7.1 Client host rejected:", false),
+    ("dot", "450", false),
+    ("dot", "451 4.3.0", false),
+    ("dot", "452 4.2.2", false),
+    ("dot", "530 5.7.0", false),
+    ("dot", "550 host mx.example.net said:", false),
+    ("dot", "552 5.2.2", true),
+    ("dot", "553 5.1.8 Sender address rejected:", false),
+    ("dot", "554", false),
+    ("dot", "554 5.6.0", false),
+    ("dot", "554 5.7.1", false),
+    ("dot", "554 5.7.1 Client host rejected:", false),
 ];
 
 /// After this many emails, a relay whose emails the backup has taken over is reported.
@@ -119,13 +118,11 @@ struct Case {
 }
 
 impl Case {
-    async fn start(number: usize, stage: &str, code: &str, prefix: &str) -> Self {
+    async fn start(number: usize, stage: &str, reply: &str, is_final: bool) -> Self {
         let name = format!("relay{number}");
-        let fault = format!("status:{stage}:{code} {prefix}{UNKNOWN_WORDS}");
+        let fault = format!("status:{stage}:{reply} {UNKNOWN_WORDS}");
         let relay = relay(&name).await;
         relay.switch().switch_to(&fault).unwrap();
-        let is_microsofts = code == "550 5.4.1" && RECIPIENT_PREFIXES.contains(&prefix);
-        let is_final = stage != "mail" && (["550 5.1.1", "552 5.2.2"].contains(&code) || is_microsofts);
         Self { name, fault, is_final, relay }
     }
 
@@ -151,28 +148,24 @@ impl Case {
     }
 }
 
-/// Tries every stage and code with this prefix. Only the holder of `turn` sends to all its relays at a time, since the
-/// services share one thread.
-async fn refuse_everyone(prefix: &str, turn: &Mutex<()>) {
-    let turn = turn.lock().await;
+#[tokio::test]
+#[ignore = "slow"]
+async fn the_backup_takes_over_and_the_operator_is_told_whatever_the_stage_the_code_and_the_words() {
     let backup = relay("backup").await;
     let mut setup = with_relay(defaults(), "backup", backup.address()).set("chains.default", ["backup"]);
     let mut cases = Vec::new();
-    for stage in ["mail", "rcpt", "dot"] {
-        for code in CODES {
-            let case = Case::start(cases.len(), stage, code, prefix).await;
-            let name = case.name.as_str();
-            setup = with_relay(setup, name, case.relay.address())
-                .set(&format!("chains.{name}"), [name, "backup"])
-                .route(&format!("recipient_domains = [\"{name}.example\"]"), name);
-            cases.push(case);
-        }
+    for &(stage, reply, is_final) in REPLIES {
+        let case = Case::start(cases.len(), stage, reply, is_final).await;
+        let name = case.name.as_str();
+        setup = with_relay(setup, name, case.relay.address())
+            .set(&format!("chains.{name}"), [name, "backup"])
+            .route(&format!("recipient_domains = [\"{name}.example\"]"), name);
+        cases.push(case);
     }
     let app = TestApp::start(&setup).await;
     for number in 0..EMAILS_FOR_WARNING {
         stream::iter(&cases).for_each_concurrent(8, |case| case.send(&app, number)).await;
     }
-    drop(turn);
 
     // A relay that seems to throttle is asked only once after each cooldown, so it takes further emails.
     let mut unreported = Vec::from_iter(&cases);
@@ -188,13 +181,6 @@ async fn refuse_everyone(prefix: &str, turn: &Mutex<()>) {
         stream::iter(&unreported).for_each_concurrent(2, |case| case.send(&app, number)).await;
     }
     app.finish().await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn the_backup_takes_over_and_the_operator_is_told_whatever_the_stage_the_code_and_the_words() {
-    let turn = Mutex::new(());
-    join_all(RECIPIENT_PREFIXES.into_iter().chain(OTHER_PREFIXES).map(|prefix| refuse_everyone(prefix, &turn))).await;
 }
 
 #[tokio::test]

@@ -652,3 +652,35 @@ fn a_refusal_that_may_come_from_the_relay_itself_lets_another_provider_try() {
         assert_eq!(classify_line(Rcpt, line), RECIPIENT_DECLINED, "{line}");
     }
 }
+
+#[test]
+fn a_refusal_in_unknown_words_is_final_only_for_a_fault_of_the_mailbox_and_otherwise_counts_against_the_relay() {
+    let codes = "421 4.7.0, 450, 450 4.1.2, 450 4.2.0, 450 4.2.1, 450 4.7.1, 451 4.3.0, 451 4.4.3, 452 4.2.2, 452 4.5.3, \
+                 454 4.7.0, 530 5.7.0, 550, 550 5.1.1, 550 5.4.1, 550 5.7.1, 552 5.2.2, 552 5.3.4, 553 5.1.8, 554, \
+                 554 5.6.0, 554 5.7.1";
+    let recipient_prefixes = ["Recipient address rejected: ", "Recipient rejected: ", "Address rejected: "];
+    let other_prefixes = [
+        "",
+        "Sender address rejected: ",
+        "Client host rejected: ",
+        "Helo command rejected: ",
+        "Requested action not taken: mailbox unavailable ",
+        "host mx.example.net said: ",
+    ];
+    for prefix in recipient_prefixes.into_iter().chain(other_prefixes) {
+        for stage in [Mail, Rcpt, FinalDot] {
+            for code in codes.split(", ") {
+                let line = format!("{code} {prefix}the moon is in the wrong phase");
+                let verdict = classify(&SmtpFailure::reply(stage, reply(&line))).verdict;
+                let is_microsofts = code == "550 5.4.1" && recipient_prefixes.contains(&prefix);
+                let is_final = stage != Mail && (["550 5.1.1", "552 5.2.2"].contains(&code) || is_microsofts);
+                assert_eq!(verdict.class == OutcomeClass::RecipientRejected, is_final, "{stage:?}: {line}");
+                // After each of these, the next provider is asked, and the operator is told if that goes on.
+                let counts = verdict.refuses_without_blame()
+                    || verdict.claims_invalid
+                    || matches!(verdict.class, OutcomeClass::Misconfigured | OutcomeClass::QuotaUsedUp);
+                assert_eq!(counts, !is_final, "{stage:?}: {line}");
+            }
+        }
+    }
+}
