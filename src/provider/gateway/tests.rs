@@ -284,3 +284,17 @@ fn a_late_503_may_have_been_sent_unless_it_has_an_error_of_the_contract() {
         assert_eq!(summary(&outcome(&context(1, UnknownOutcome::Hold), &late)), expected, "{body}");
     }
 }
+
+#[test]
+fn a_rejected_recipient_and_a_named_class_are_final_and_no_claim_against_the_gateway() {
+    use OutcomeClass::{MessageRejected, RecipientRejected};
+    for (body, class, claims_invalid) in [
+        (r#"{"error":{"code":"UNKNOWN_FIELD"}}"#, MessageRejected, true),
+        (r#"{"error":{"class":"message_rejected","code":"content"}}"#, MessageRejected, false),
+        (r#"{"error":{"class":"recipient_rejected"}}"#, RecipientRejected, false),
+        (r#"{"error":{"code":"to"},"recipients":[{"index":0,"status":"rejected"}]}"#, RecipientRejected, false),
+    ] {
+        let outcome = outcome(&context(1, UnknownOutcome::Resend), &ApiResponse::example(400, &[], body));
+        assert_eq!((outcome.verdicts[0].1.class, outcome.claims_invalid()), (class, claims_invalid), "{body}");
+    }
+}

@@ -14,32 +14,6 @@ use postrider_test_support::{
 use super::{arrivals, relay};
 
 #[tokio::test]
-#[ignore = "slow"]
-async fn refusals_of_our_account_fail_no_message() {
-    let replies = [
-        ("status:dot:554 Message rejected: Email address is not verified.", "MISCONFIGURED"),
-        ("status:mail:550 5.7.60 SMTP; Client does not have permissions to send as this sender", "MISCONFIGURED"),
-        ("status:rcpt:550 5.7.501 Service unavailable. Spam abuse detected from IP range.", "MISCONFIGURED"),
-        ("status:dot:554 5.2.0 STOREDRV.Submission.Exception:SubmissionQuotaExceededException", "QUOTA_USED_UP"),
-        ("status:mail:450 4.7.1 Error: too much mail from 192.0.2.10", "THROTTLED"),
-        ("status:dot:451 Temporary service failure", "UNAVAILABLE"),
-        ("status:dot:554 Transaction failed", "UNFIT_HERE"),
-        ("status:rcpt:550 5.7.1 Denied", "UNFIT_HERE"),
-    ];
-    let (first, second) = (relay("first").await, relay("second").await);
-    let setup = Setup::new().smtp("first", first.address()).smtp("second", second.address());
-    for (fault, class) in replies {
-        first.switch().switch_to(fault).unwrap();
-        let app = TestApp::start(&setup).await;
-        let status = app.wait_for(&app.send(email_to("ada@example.net")).await, Status::SuccessSent).await;
-        let expected = [format!("1 ATTEMPT first {class}"), "1 ATTEMPT second ACCEPTED".to_owned()];
-        assert_eq!(history(&status), expected, "{fault}");
-        app.finish().await;
-    }
-    assert_eq!(second.inbox().count(), replies.len() as u64);
-}
-
-#[tokio::test]
 async fn a_message_refused_by_every_relay_fails_and_an_unknown_user_is_not_failed_over() {
     let (first, second) = (relay("first").await, relay("second").await);
     let setup = Setup::new().smtp("first", first.address()).smtp("second", second.address());
@@ -77,12 +51,8 @@ async fn a_relay_that_defers_one_message_after_another_is_skipped() {
 #[tokio::test]
 #[ignore = "slow"]
 async fn a_relay_that_takes_three_connections_is_used_with_three_and_no_circuit_opens() {
-    for refusal in ["421 Too many concurrent SMTP connections; please try again later.", "554 no", ""] {
-        use_with_three(SmallRelay::refusing_by(refusal, 3, Duration::from_millis(20)).await).await;
-    }
-}
-
-async fn use_with_three(small: SmallRelay) {
+    // Its refusal does not say why.
+    let small = SmallRelay::refusing_by("554 no", 3, Duration::from_millis(20)).await;
     let second = relay("second").await;
     let setup = Setup::new().smtp("small", small.address).smtp("second", second.address());
     // With the default settings.

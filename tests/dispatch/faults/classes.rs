@@ -1,5 +1,5 @@
-//! Each answer of a provider has an outcome class, which the outbox shows. The same suite runs for every kind of
-//! provider.
+//! Each answer of a provider has an outcome class, which the outbox shows. What each class means for the
+//! message is checked with a gateway. The relay's other replies are in the tables of `smtp/classify.rs`.
 
 use std::sync::Arc;
 
@@ -14,9 +14,9 @@ use postrider_test_support::{
 use super::{gateway, relay};
 
 /// For each class, the fault of a provider that causes it, and the code in the row afterwards.
-type Faults = [(&'static str, &'static str, &'static str); 10];
+type Faults = &'static [(&'static str, &'static str, &'static str)];
 
-const GATEWAY: Faults = [
+const GATEWAY: Faults = &[
     ("ACCEPTED", "none", "200"),
     ("RECIPIENT_REJECTED", "reject:*", "550 5.1.1"),
     ("MESSAGE_REJECTED", "status:400", "400 SANDBOX_FAULT"),
@@ -29,16 +29,9 @@ const GATEWAY: Faults = [
     ("OUTCOME_UNKNOWN", "status:502", "502 SANDBOX_FAULT"),
 ];
 
-const RELAY: Faults = [
+const RELAY: Faults = &[
     ("ACCEPTED", "none", "250 2.0.0"),
-    ("RECIPIENT_REJECTED", "reject:*", "550 5.1.1"),
     ("MESSAGE_REJECTED", "status:dot:554 5.6.0 not wanted", "554 5.6.0"),
-    ("UNFIT_HERE", "status:dot:552 5.3.4 too big", "552 5.3.4"),
-    ("DEFERRED", "defer:*", "450 4.2.0"),
-    ("UNAVAILABLE", "status:mail:451 4.3.0 mail system full", "451 4.3.0"),
-    ("THROTTLED", "status:mail:454 4.7.0 Throttling failure: Maximum sending rate exceeded", "454 4.7.0"),
-    ("QUOTA_USED_UP", "status:mail:454 4.7.0 Daily message quota exceeded", "454 4.7.0"),
-    ("MISCONFIGURED", "status:rcpt:550 5.7.26 unauthenticated", "550 5.7.26"),
     ("OUTCOME_UNKNOWN", "drop-after-dot", "eof"),
 ];
 
@@ -80,7 +73,7 @@ async fn show(setup: &Setup, class: &str, code: &str) {
 async fn every_answer_of_a_gateway_is_classified_and_shown() {
     let sink = gateway("gateway").await;
     let setup = Setup::new().http("provider", &sink.url());
-    for (class, fault, code) in GATEWAY {
+    for &(class, fault, code) in GATEWAY {
         sink.switch().switch_to(fault).unwrap();
         show(&setup, class, code).await;
     }
@@ -88,10 +81,10 @@ async fn every_answer_of_a_gateway_is_classified_and_shown() {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn every_answer_of_a_relay_is_classified_and_shown() {
+async fn the_answers_of_a_relay_are_classified_and_shown() {
     let sink = relay("relay").await;
     let setup = Setup::new().smtp("provider", sink.address());
-    for (class, fault, code) in RELAY {
+    for &(class, fault, code) in RELAY {
         sink.switch().switch_to(fault).unwrap();
         show(&setup, class, code).await;
     }

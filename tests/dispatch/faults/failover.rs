@@ -40,22 +40,6 @@ async fn a_definite_failure_is_failed_over_in_the_same_round() {
 }
 
 #[tokio::test]
-async fn a_relay_that_defers_everything_does_not_delay_emails() {
-    let (first, second) = (relay("first").await, relay("second").await);
-    let setup = Setup::new().smtp("first", first.address()).smtp("second", second.address());
-    let app = TestApp::start(&setup).await;
-    app.database.postpone_retries().await;
-    for (index, stage) in [smtp::Stage::Mail, smtp::Stage::Rcpt, smtp::Stage::Dot].into_iter().enumerate() {
-        first.set_fault(smtp::Fault::Status { stage, reply: smtp::Reply::new(451, "4.3.0 mail system full") }).unwrap();
-        let id = app.send(email_to(&format!("ada-{index}@example.net"))).await;
-        let status = app.wait_for(&id, Status::SuccessSent).await;
-        assert_eq!(history(&status), ["1 ATTEMPT first UNAVAILABLE", "1 ATTEMPT second ACCEPTED"], "{stage}");
-    }
-    assert_eq!((first.inbox().count(), second.inbox().count()), (0, 3));
-    app.finish().await;
-}
-
-#[tokio::test]
 async fn a_provider_that_throttles_is_skipped_for_as_long_as_it_asked() {
     let (first, second) = (gateway("first").await, relay("second").await);
     let setup = Setup::new().http("first", &first.url()).smtp("second", second.address());

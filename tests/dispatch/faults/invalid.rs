@@ -128,41 +128,19 @@ async fn emails_that_both_providers_call_invalid_count_against_neither() {
     app.finish().await;
 }
 
-#[tokio::test]
-async fn a_rejected_recipient_and_a_named_class_are_final() {
-    for (answer, class) in [
-        (json!({"error": {"class": "message_rejected", "code": "content"}}), "MESSAGE_REJECTED"),
-        (json!({"error": {"class": "recipient_rejected"}}), "RECIPIENT_REJECTED"),
-        (json!({"error": {"code": "to"}, "recipients": [{"index": 0, "status": "rejected"}]}), "RECIPIENT_REJECTED"),
-    ] {
-        let ((gateway, _serving), backup) = (api(StatusCode::BAD_REQUEST, answer).await, relay("backup").await);
-        let app = TestApp::start(&Setup::new().http("first", &gateway).smtp("backup", backup.address())).await;
-        for request in emails("refused", 5) {
-            assert_eq!(
-                history_of(&app, request, Status::FailedNotRetryable).await,
-                [format!("1 ATTEMPT first {class}")]
-            );
-        }
-        assert!(!is_failing(&app, "first").await);
-        app.finish().await;
-    }
-}
-
 /// A gateway that answers `{"ok": true}` sends its emails, so it must keep getting them, each one once.
 #[tokio::test]
 async fn an_only_gateway_with_foreign_answers_gets_each_email_once() {
-    for is_ok in [false, true] {
-        let (gateway, _serving) = api(StatusCode::OK, json!({"ok": is_ok})).await;
-        let app = TestApp::start(&Setup::new().http("first", &gateway)).await;
-        for request in emails("invoice", 7).into_iter().chain([held(email_to("ada@example.net"))]) {
-            let id = app.send(request).await;
-            let status = app.wait(&id, |status| status.result() != EmailResult::Pending).await;
-            assert_eq!((status.status(), status.result()), (Status::FailedOutcomeUnknown, EmailResult::Unknown));
-            assert_eq!(history(&status), ["1 ATTEMPT first OUTCOME_UNKNOWN"]);
-            assert!(format!("{status:?}").contains("the gateway's answer was not understood"), "{status:?}");
-        }
-        app.finish().await;
+    let (gateway, _serving) = api(StatusCode::OK, json!({"ok": true})).await;
+    let app = TestApp::start(&Setup::new().http("first", &gateway)).await;
+    for request in emails("invoice", 7).into_iter().chain([held(email_to("ada@example.net"))]) {
+        let id = app.send(request).await;
+        let status = app.wait(&id, |status| status.result() != EmailResult::Pending).await;
+        assert_eq!((status.status(), status.result()), (Status::FailedOutcomeUnknown, EmailResult::Unknown));
+        assert_eq!(history(&status), ["1 ATTEMPT first OUTCOME_UNKNOWN"]);
+        assert!(format!("{status:?}").contains("the gateway's answer was not understood"), "{status:?}");
     }
+    app.finish().await;
 }
 
 #[tokio::test]

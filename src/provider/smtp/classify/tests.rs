@@ -129,6 +129,8 @@ fn a_refused_recipient_is_rejected_only_if_the_refusal_is_about_it() {
         (Rcpt, "554 5.7.1 rejected by policy", RECIPIENT_DECLINED),
         (Rcpt, "550 Administrative prohibition - envelope blocked", RECIPIENT_DECLINED),
         (Rcpt, "554 no", RECIPIENT_DECLINED),
+        (Rcpt, "550 5.7.1 Denied", RECIPIENT_DECLINED),
+        (Rcpt, "550 5.7.26 unauthenticated", SENDER_DOMAIN_MISCONFIGURED),
         (Rcpt, "550 no", RECIPIENT_DECLINED),
         (Rcpt, "550", RECIPIENT_DECLINED),
         (Rcpt, "550 <x@policy.example> no", RECIPIENT_DECLINED),
