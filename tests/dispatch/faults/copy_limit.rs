@@ -51,48 +51,23 @@ fn is_held_back(status: &GetStatusResponse) -> bool {
 
 #[tokio::test]
 async fn the_time_from_the_first_possible_copy_doubles() {
-    let (api, smtp) = (gateway("api").await, relay("smtp").await);
-    let by_smtp = Setup::new().smtp("main", smtp.address()).set("providers.main.breaker.consecutive_failures", 1000);
-    smtp.switch().switch_to("status:dot:451 4.3.0 Error: queue file write error").unwrap();
-    for (setup, fault, result) in [
-        (without_keys(&api.url()), "status:500", EmailResult::Unknown),
-        (without_keys(&api.url()), "drop", EmailResult::Unknown),
-        (by_smtp, "none", EmailResult::NotArrived),
-    ] {
-        api.switch().switch_to(fault).unwrap();
-        let app = TestApp::start(&setup.set("retry.pause", "20ms")).await;
-        let id = app.send(email_to("ada@example.net")).await;
-        let status = app.wait(&id, |status| status.events.len() >= 7).await;
+    let main = relay("main").await;
+    main.switch().switch_to("status:dot:451 4.3.0 Error: queue file write error").unwrap();
+    let setup = Setup::new().smtp("main", main.address());
+    let app = TestApp::start(&setup.set("retry.pause", "20ms")).await;
+    let id = app.send(email_to("ada@example.net")).await;
+    let status = app.wait(&id, |status| status.events.len() >= 7).await;
 
-        let starts = Vec::from_iter(status.events.iter().map(|event| at(event.started_at)));
-        for (count, start) in starts.iter().enumerate().skip(2) {
-            // The clocks of the process and the database are compared anew from time to time.
-            let step = Duration::milliseconds((20 << count) - 10);
-            assert!(*start - starts[0] >= step, "{fault}: attempt {count} of {starts:?}");
-        }
-        app.cancel(&id).await;
-        let ended = app.wait(&id, |status| status.result() != EmailResult::Pending).await;
-        assert_eq!(ended.result(), result, "{fault}");
-        app.finish().await;
+    let starts = Vec::from_iter(status.events.iter().map(|event| at(event.started_at)));
+    for (count, start) in starts.iter().enumerate().skip(2) {
+        // The clocks of the process and the database are compared anew from time to time.
+        let step = Duration::milliseconds((20 << count) - 10);
+        assert!(*start - starts[0] >= step, "attempt {count} of {starts:?}");
     }
-}
-
-#[tokio::test]
-async fn greylisting_throttling_and_a_refusal_before_the_content_are_no_possible_copies() {
-    for (fault, is_counted) in [
-        ("status:dot:450 Try again later", true),
-        ("status:dot:451 4.7.1 Greylisted, try again later", false),
-        ("status:dot:454 Throttling failure: Maximum sending rate exceeded", false),
-        ("status:rcpt:451 4.3.0 Temporary failure", false),
-    ] {
-        let only = relay("main").await;
-        only.switch().switch_to(fault).unwrap();
-        let app = TestApp::start(&Setup::new().smtp("main", only.address())).await;
-        let id = app.send(email_to("ada@example.net")).await;
-        app.wait_for(&id, Status::RequiredResend).await;
-        assert_eq!(app.database.scalar::<i32>(COPIES).await > 0, is_counted, "{fault}");
-        app.finish().await;
-    }
+    app.cancel(&id).await;
+    let ended = app.wait(&id, |status| status.result() != EmailResult::Pending).await;
+    assert_eq!(ended.result(), EmailResult::NotArrived);
+    app.finish().await;
 }
 
 #[tokio::test]

@@ -686,3 +686,17 @@ fn a_refusal_in_unknown_words_is_final_only_for_a_fault_of_the_mailbox_and_other
         }
     }
 }
+
+#[test]
+fn only_an_unexplained_failure_after_the_content_may_have_queued_the_email() {
+    for (stage, line, expected) in [
+        (FinalDot, "450 Try again later", true),
+        (FinalDot, "451 4.3.0 Error: queue file write error", true),
+        (FinalDot, "451 4.7.1 Greylisted, try again later", false),
+        (FinalDot, "454 Throttling failure: Maximum sending rate exceeded", false),
+        (Rcpt, "451 4.3.0 Temporary failure", false),
+    ] {
+        let verdict = classify(&SmtpFailure::reply(stage, reply(line))).verdict;
+        assert_eq!(verdict.is_unclear_after_content, expected, "{stage:?}: {line}");
+    }
+}
