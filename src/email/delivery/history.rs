@@ -170,3 +170,39 @@ fn is_own_answer(code: &str) -> bool {
     let is_from_proxy = code.len() == 3 && matches!(status, 200..300 | 502 | 504 | 520..530);
     status != 429 && !is_from_proxy && code != Verdict::PASSED_ON
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::delivery::OutcomeScope;
+
+    #[test]
+    fn a_provider_is_silent_after_a_lost_reply_unless_it_has_answered_with_an_error_of_its_own() {
+        let unknown = |code| (OutcomeClass::OutcomeUnknown, code);
+        let error = (OutcomeClass::Unavailable, "500 internal_error");
+        let throttled = (OutcomeClass::Throttled, "429 too_many_requests");
+        for (replies, is_silent) in [
+            (vec![unknown("eof")], true),
+            (vec![error], false),
+            // With `HOLD`, a 500 is an unknown outcome.
+            (vec![unknown("500 internal_error")], false),
+            (vec![error, unknown("eof")], false),
+            (vec![unknown("eof"), error], false),
+            (vec![unknown("eof"), throttled], true),
+            // A status without a code of the provider comes from a proxy.
+            (vec![unknown("502")], true),
+            (vec![unknown("504")], true),
+            (vec![unknown("520"), unknown("524")], true),
+            (vec![unknown("502 internal_error")], false),
+        ] {
+            let entries = Vec::from_iter(replies.iter().map(|&(class, code)| {
+                let verdict = Verdict::new(class, OutcomeScope::Provider, code, "");
+                let at = OffsetDateTime::UNIX_EPOCH;
+                let entry = HistoryEntry::with_verdict(HistoryKind::Attempt, at, &[RecipientIndex(0)], &verdict);
+                HistoryEntry { provider: Some(ProviderName::new("brevo")), ..entry }
+            }));
+            let history = History { entries: &entries, reports: &[], recipient_count: 1 };
+            assert_eq!(history.silent_providers().len(), usize::from(is_silent), "{replies:?}");
+        }
+    }
+}

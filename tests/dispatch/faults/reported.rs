@@ -132,7 +132,6 @@ async fn a_retry_after_a_500_leaves_out_the_recipient_who_has_the_email() {
 async fn other_events_and_other_errors_do_not_end_the_sending() {
     for (status, provider, kind) in [
         (500, "first", DeliveryEventKind::Bounced),
-        (500, "first", DeliveryEventKind::Delayed),
         (500, "other", DeliveryEventKind::Delivered),
         (503, "first", DeliveryEventKind::Delivered),
     ] {

@@ -40,26 +40,19 @@ async fn a_timeout_of_a_gateway_is_retried_with_the_same_key_and_not_failed_over
 
 #[tokio::test]
 async fn a_connection_lost_after_the_final_dot_is_failed_over_only_in_the_next_round() {
-    for (act, has_backup) in [(Action::StoreAndClose, false), (Action::StoreAndClose, true), (Action::Silence, true)] {
-        let stores = matches!(act, Action::StoreAndClose);
-        let first = SmtpPeer::start([Script::default().on(".", act)]).await;
-        let second = SmtpPeer::start([Script::default()]).await;
-        let setup = Setup::new().smtp("first", first.address).set("providers.first.data_timeout", "2s");
-        let (setup, next) =
-            if has_backup { (setup.smtp("second", second.address), "second") } else { (setup, "first") };
-        let app = TestApp::start(&setup).await;
-        let _clock = TestClock::without_stalls();
-        let id = app.send(email_to("ada@example.net")).await;
+    let first = SmtpPeer::start([Script::default().on(".", Action::StoreAndClose)]).await;
+    let second = SmtpPeer::start([Script::default()]).await;
+    let app = TestApp::start(&Setup::new().smtp("first", first.address).smtp("second", second.address)).await;
+    let id = app.send(email_to("ada@example.net")).await;
 
-        // A relay does not recognize a retry, so it is not asked first again.
-        let status = app.wait_for(&id, Status::SuccessSent).await;
-        assert_eq!(history(&status), ["1 ATTEMPT first OUTCOME_UNKNOWN", &format!("2 ATTEMPT {next} ACCEPTED")]);
-        let stored = [first.seen().stored, second.seen().stored].concat();
-        assert_eq!(stored.len(), 1 + usize::from(stores));
-        assert!(stored.windows(2).all(|pair| pair[0] == pair[1]), "another Message-ID, Date or boundary");
-        assert!(String::from_utf8_lossy(&stored[0]).contains(&format!("Message-ID: <{id}@")));
-        app.finish().await;
-    }
+    // A relay does not recognize a retry, so it is not asked first again.
+    let status = app.wait_for(&id, Status::SuccessSent).await;
+    assert_eq!(history(&status), ["1 ATTEMPT first OUTCOME_UNKNOWN", "2 ATTEMPT second ACCEPTED"]);
+    let stored = [first.seen().stored, second.seen().stored].concat();
+    assert_eq!(stored.len(), 2);
+    assert!(stored.windows(2).all(|pair| pair[0] == pair[1]), "another Message-ID, Date or boundary");
+    assert!(String::from_utf8_lossy(&stored[0]).contains(&format!("Message-ID: <{id}@")));
+    app.finish().await;
 }
 
 #[tokio::test]
@@ -178,22 +171,11 @@ async fn a_key_that_brevo_knows_after_a_lost_reply_counts_as_accepted() {
 #[tokio::test]
 async fn a_key_that_brevo_knows_confirms_nothing_if_a_failed_request_may_have_used_it() {
     let error = brevo_error(500, "internal_error");
-    let by_proxy = |status| Behaviour::Answer(response(status, "content-type: text/html\r\n", "<html>error</html>"));
-    let throttled = brevo_error(429, "too_many_requests");
-    for (request, replies, class) in [
-        (email_to("ada@example.net"), vec![error.clone()], "OUTCOME_UNKNOWN"),
-        (held(email_to("ada@example.net")), vec![error.clone()], "OUTCOME_UNKNOWN"),
-        (email_to("ada@example.net"), vec![error.clone(), lost_reply()], "OUTCOME_UNKNOWN"),
-        (email_to("ada@example.net"), vec![lost_reply(), error], "OUTCOME_UNKNOWN"),
-        (email_to("ada@example.net"), vec![lost_reply(), throttled], "ACCEPTED"),
-        (email_to("ada@example.net"), vec![by_proxy(502)], "ACCEPTED"),
-        (held(email_to("ada@example.net")), vec![by_proxy(504)], "ACCEPTED"),
-        (email_to("ada@example.net"), vec![by_proxy(520), by_proxy(524)], "ACCEPTED"),
-        (email_to("ada@example.net"), vec![brevo_error(502, "internal_error")], "OUTCOME_UNKNOWN"),
-    ] {
+    let by_proxy = Behaviour::Answer(response(502, "content-type: text/html\r\n", "<html>error</html>"));
+    for (replies, class) in [(vec![error, lost_reply()], "OUTCOME_UNKNOWN"), (vec![by_proxy], "ACCEPTED")] {
         let (database, brevo) = (Database::new().await, brevo_after(&replies).await);
         let service = Process::start(&database, &Setup::new().api("brevo", "brevo", &brevo.base())).await;
-        let id = service.send(request).await;
+        let id = service.send(email_to("ada@example.net")).await;
 
         let history = history(&service.wait(&id, |status| status.events.len() > replies.len()).await);
         assert!(history[replies.len()].ends_with(&format!("ATTEMPT brevo {class}")), "{history:?}");

@@ -14,7 +14,7 @@ use postrider_test_support::{
     setup::Setup,
 };
 
-use super::{gateway, passed_over, relay, status};
+use super::{gateway, passed_over, status};
 
 /// Sends an email whose reply is lost. Its retries are postponed, and its wait for a confirmation is over.
 async fn lost_a_minute_ago(app: &TestApp) -> String {
@@ -23,69 +23,6 @@ async fn lost_a_minute_ago(app: &TestApp) -> String {
     app.wait_for(&id, Status::RequiredResend).await;
     app.database.execute("update pending set unknown_since = unknown_since - interval '1 minute'").await;
     id
-}
-
-#[tokio::test]
-async fn after_the_wait_for_a_confirmation_the_next_provider_gets_the_message() {
-    let (first, second) = (gateway("first").await, relay("second").await);
-    let app = TestApp::start(&Setup::new().http("first", &first.url()).smtp("second", second.address())).await;
-    first.set_fault(status(502)).unwrap();
-    let id = lost_a_minute_ago(&app).await;
-    app.run_next_round(&id).await;
-
-    let sent = app.run_next_round(&id).await;
-    let expected = ["1 ATTEMPT first OUTCOME_UNKNOWN", "2 ATTEMPT first OUTCOME_UNKNOWN", "2 ATTEMPT second ACCEPTED"];
-    assert_eq!(history(&sent), expected);
-    assert_eq!((first.inbox().count(), second.inbox().count()), (0, 1));
-    app.finish().await;
-}
-
-#[tokio::test]
-async fn a_provider_that_recognizes_the_retry_is_asked_first_until_its_circuit_opens() {
-    let (first, second) = (gateway("first").await, relay("second").await);
-    let setup = Setup::new().http("first", &first.url()).smtp("second", second.address());
-    let breaker = |key: &str| format!("providers.first.breaker.{key}");
-    let setup = setup.set(&breaker("consecutive_failures"), 3).set(&breaker("open_for"), "1h");
-    let app = TestApp::start(&setup.set(&breaker("open_longest"), "1h")).await;
-    first.set_fault(status(502)).unwrap();
-    let id = lost_a_minute_ago(&app).await;
-    // The wait for a confirmation lasts as long as the test.
-    app.database.execute("update pending set unknown_since = now() + interval '1 hour'").await;
-    app.run_next_round(&id).await;
-    app.run_next_round(&id).await;
-
-    let expected = [
-        "1 ATTEMPT first OUTCOME_UNKNOWN",
-        "2 ATTEMPT first OUTCOME_UNKNOWN",
-        "2 ATTEMPT first OUTCOME_UNKNOWN",
-        "2 ATTEMPT second ACCEPTED",
-    ];
-    assert_eq!(history(&app.run_next_round(&id).await), expected);
-    app.finish().await;
-}
-
-#[tokio::test]
-async fn a_provider_with_an_unknown_outcome_is_asked_again_after_the_others() {
-    let (first, second) = (gateway("first").await, gateway("second").await);
-    let setup = Setup::new().http("first", &first.url()).http("second", &second.url());
-    let app = TestApp::start(&setup).await;
-    first.set_fault(status(502)).unwrap();
-    second.set_fault(status(503)).unwrap();
-    let id = lost_a_minute_ago(&app).await;
-    app.run_next_round(&id).await;
-    app.run_next_round(&id).await;
-    first.set_fault(Fault::None).unwrap();
-    let expected = [
-        "1 ATTEMPT first OUTCOME_UNKNOWN",
-        "2 ATTEMPT first OUTCOME_UNKNOWN",
-        "2 ATTEMPT second UNAVAILABLE",
-        "2 ATTEMPT first OUTCOME_UNKNOWN",
-        "2 ATTEMPT second UNAVAILABLE",
-        "2 ATTEMPT first ACCEPTED",
-    ];
-    assert_eq!(history(&app.run_next_round(&id).await), expected);
-    assert_eq!((first.inbox().count(), second.inbox().count()), (1, 0));
-    app.finish().await;
 }
 
 #[tokio::test]

@@ -143,6 +143,7 @@ fn a_report_shows_by_which_attempt_the_email_has_left() {
         ("restored, b:delivered", Some(("b", 1))),
         ("a:lost, b:accepted, a:delivered", Some(("b", 1))),
         ("a:503, a:lost, a:delayed", None),
+        ("a:500, a:delayed", None),
     ] {
         let found = ask(text, |history| history.handover(ONE).map(|it| (it.provider.cloned(), it.at.minute())));
         assert_eq!(found, expected.map(|(provider, minute)| (Some(ProviderName::new(provider)), minute)), "{text}");
