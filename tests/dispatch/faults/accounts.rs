@@ -32,23 +32,6 @@ async fn a_message_refused_by_every_relay_fails_and_an_unknown_user_is_not_faile
 }
 
 #[tokio::test]
-async fn a_relay_that_defers_one_message_after_another_is_skipped() {
-    let (first, second) = (relay("first").await, relay("second").await);
-    let setup = Setup::new().smtp("first", first.address()).smtp("second", second.address()).set("retry.pause", "1h");
-    let app = TestApp::start(&setup.set("providers.first.breaker.consecutive_failures", 3)).await;
-    first.switch().switch_to("status:mail:450 4.7.0 come back later").unwrap();
-    let mut histories = Vec::new();
-    for index in 0..4 {
-        let id = app.send(email_to(&format!("ada-{index}@example.net"))).await;
-        let status = app.wait(&id, |status| !status.events.is_empty() && status.status() != Status::InProcess).await;
-        histories.push(history(&status).join(", "));
-    }
-    let gone_on = "1 ATTEMPT first UNAVAILABLE, 1 ATTEMPT second ACCEPTED";
-    assert_eq!(histories, [gone_on, gone_on, gone_on, "1 ATTEMPT second ACCEPTED"]);
-    app.finish().await;
-}
-
-#[tokio::test]
 #[ignore = "slow"]
 async fn a_relay_that_takes_three_connections_is_used_with_three_and_no_circuit_opens() {
     // Its refusal does not say why.

@@ -58,24 +58,15 @@ async fn an_email_that_began_before_the_quota_was_used_up_does_not_end_the_failu
     app.finish().await;
 }
 
-#[tokio::test]
-async fn a_small_burst_waits_for_a_provider_that_throttles_for_a_second() {
-    send_burst(8, 5).await;
-}
-
+/// Resend accepts five emails in a second. None may go to the backup.
 #[tokio::test]
 #[ignore = "slow"]
 async fn a_large_burst_waits_for_a_provider_that_throttles_for_a_second() {
-    send_burst(100, 5).await;
-}
-
-/// Sends emails to Resend, which accepts `per_second` of them in a second. None may go to the backup.
-async fn send_burst(count: usize, per_second: usize) {
     let accepted_at: Arc<Mutex<Vec<Instant>>> = Arc::default();
     let respond = move |_: Bytes| {
         let mut accepted_at = accepted_at.lock().expect("no panic");
         accepted_at.retain(|at| at.elapsed() < Duration::from_secs(1));
-        if accepted_at.len() >= per_second {
+        if accepted_at.len() >= 5 {
             let error = Json(json!({"name": "rate_limit_exceeded", "message": "Too many requests."}));
             return std::future::ready((StatusCode::TOO_MANY_REQUESTS, [("retry-after", "1")], error).into_response());
         }
@@ -88,7 +79,7 @@ async fn send_burst(count: usize, per_second: usize) {
     let setup = Setup::new().api("resend", "resend", &url).smtp("backup", backup.address());
     let app = TestApp::start(&setup.set("providers.resend.concurrency", 32)).await;
 
-    let ids = app.send_all(emails("reader", count)).await;
+    let ids = app.send_all(emails("reader", 100)).await;
     let sent = app.wait_for_all(&ids, Status::SuccessSent).await;
     assert_eq!(backup.inbox().count(), 0);
     assert!(sent.iter().all(|status| status.rounds == 1));

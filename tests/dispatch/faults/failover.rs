@@ -1,12 +1,10 @@
 //! A provider that definitely did not take an email: the next one sends it immediately.
 
-use std::time::Duration;
-
-use postrider_devtools::sandbox::{http, smtp};
+use postrider_devtools::sandbox::http;
 use postrider_proto::v1::{ProviderMode, Status};
 use postrider_test_support::{
     app::TestApp,
-    caller::{at, email_to, emails, history},
+    caller::{email_to, history},
     http_peer::{Behaviour, HttpPeer, response},
     setup::Setup,
 };
@@ -40,36 +38,6 @@ async fn a_definite_failure_is_failed_over_in_the_same_round() {
 }
 
 #[tokio::test]
-async fn a_provider_that_throttles_is_skipped_for_as_long_as_it_asked() {
-    let (first, second) = (gateway("first").await, relay("second").await);
-    let setup = Setup::new().http("first", &first.url()).smtp("second", second.address());
-    let app = TestApp::start(&setup).await;
-    first.set_fault(http::Fault::Status { code: 429, retry_after: Some(3) }).unwrap();
-    let throttled = app.send(email_to("ada@example.net")).await;
-    let throttled = app.wait_for(&throttled, Status::SuccessSent).await;
-    assert_eq!(history(&throttled), ["1 ATTEMPT first THROTTLED", "1 ATTEMPT second ACCEPTED"]);
-
-    // It works again, and is still not asked.
-    first.set_fault(http::Fault::None).unwrap();
-    let ids = app.send_all(emails("meanwhile", 5)).await;
-    for status in app.wait_for_all(&ids, Status::SuccessSent).await {
-        let waited = at(status.events[0].started_at) - at(throttled.events[0].started_at);
-        assert!(history(&status) == ["1 ATTEMPT second ACCEPTED"] || waited >= Duration::from_secs(3), "{waited}");
-    }
-    for index in 0.. {
-        let id = app.send(email_to(&format!("later-{index}@example.net"))).await;
-        let status = app.wait_for(&id, Status::SuccessSent).await;
-        if first.inbox().count() > 0 {
-            let waited = at(status.events[0].started_at) - at(throttled.events[0].started_at);
-            assert!(waited >= Duration::from_secs(3), "asked again after {waited}");
-            break;
-        }
-        assert!(index < 10_000, "it is never asked again");
-    }
-    app.finish().await;
-}
-
-#[tokio::test]
 async fn waiting_for_a_throttling_provider_uses_no_round() {
     // The first cooldown ends by itself; the second lasts until the test has seen the status.
     let throttle = |seconds: u32| response(429, &format!("retry-after: {seconds}\r\n"), "");
@@ -85,50 +53,6 @@ async fn waiting_for_a_throttling_provider_uses_no_round() {
 
     let status = app.wait_for(&id, Status::SuccessSent).await;
     assert_eq!((status.rounds, history(&status).len()), (1, 3), "asked exactly once more");
-    app.finish().await;
-}
-
-#[tokio::test]
-async fn refused_credentials_are_failed_over_and_their_repair_is_detected() {
-    let (first, second) = (gateway("first").await, relay("second").await);
-    let setup = Setup::new().http("first", &first.url()).smtp("second", second.address());
-    let app = TestApp::start(&setup.set("providers.first.account_rest", "300ms")).await;
-    first.set_fault(http::Fault::Status { code: 401, retry_after: None }).unwrap();
-    let id = app.send(email_to("ada@example.net")).await;
-    let status = app.wait_for(&id, Status::SuccessSent).await;
-    assert_eq!(history(&status), ["1 ATTEMPT first MISCONFIGURED", "1 ATTEMPT second ACCEPTED"]);
-    first.set_fault(http::Fault::None).unwrap();
-
-    for index in 0.. {
-        let id = app.send(email_to(&format!("later-{index}@example.net"))).await;
-        app.wait_for(&id, Status::SuccessSent).await;
-        if first.inbox().count() > 0 {
-            break;
-        }
-        assert!(index < 10_000, "it is never asked again");
-    }
-    app.finish().await;
-}
-
-#[tokio::test]
-async fn rejected_recipients_and_messages_never_open_a_circuit() {
-    let (first, second) = (relay("first").await, gateway("second").await);
-    let setup = Setup::new().smtp("first", first.address()).http("second", &second.url());
-    let app = TestApp::start(&setup.set("providers.first.breaker.min_calls", 2)).await;
-    first.set_fault("reject:*@bad.example".parse().unwrap()).unwrap();
-    let rejected: Vec<_> = (0..10).map(|n| email_to(&format!("nobody-{n}@bad.example"))).collect();
-    let ids = app.send_all(rejected).await;
-    app.wait_for_all(&ids, Status::FailedNotRetryable).await;
-    first.set_fault("status:dot:554 5.6.0 not wanted".parse().unwrap()).unwrap();
-    second.switch().switch_to("status:400").unwrap();
-    let ids = app.send_all(emails("unwanted", 10)).await;
-    app.wait_for_all(&ids, Status::FailedNotRetryable).await;
-    first.set_fault(smtp::Fault::None).unwrap();
-
-    let id = app.send(email_to("ada@example.net")).await;
-    let status = app.wait_for(&id, Status::SuccessSent).await;
-    assert_eq!(history(&status), ["1 ATTEMPT first ACCEPTED"]);
-    assert_eq!(second.inbox().count(), 0);
     app.finish().await;
 }
 

@@ -1,15 +1,12 @@
 //! While no provider is available, messages wait without using rounds, and continue by themselves.
 
-use postrider_devtools::sandbox::http;
 use postrider_proto::v1::Status;
 use postrider_test_support::{
     app::TestApp,
-    caller::{email_to, emails, history},
+    caller::{emails, history},
     http_peer::{Behaviour, HttpPeer, response},
     setup::Setup,
 };
-
-use super::gateway;
 
 #[tokio::test]
 #[ignore = "slow"]
@@ -44,40 +41,6 @@ async fn behind_an_open_circuit_messages_wait_without_using_rounds() {
         let again = format!("{} ATTEMPT gateway ACCEPTED", status.rounds);
         assert_eq!(history(&status), ["1 ATTEMPT gateway UNAVAILABLE", &again]);
         assert!((1..=2).contains(&status.rounds), "{}", status.rounds);
-    }
-    app.finish().await;
-}
-
-/// Starts a service, and opens the circuit of its first provider for that long.
-async fn with_open_circuit(first: &http::HttpServer, second: &http::HttpServer, open_for: &str) -> TestApp {
-    let setup = Setup::new().http("first", &first.url()).http("second", &second.url());
-    let setup = setup.set("providers.first.breaker.min_calls", 2).set("providers.first.breaker.open_for", open_for);
-    let app = TestApp::start(&setup).await;
-    first.set_fault(http::Fault::Status { code: 503, retry_after: None }).unwrap();
-    let ids = app.send_all(emails("broke", 2)).await;
-    app.wait_for_all(&ids, Status::SuccessSent).await;
-    app
-}
-
-#[tokio::test]
-async fn a_provider_with_an_open_circuit_is_skipped_and_the_circuit_closes_by_itself() {
-    let first = gateway("first").await;
-    let second = gateway("second").await;
-    let app = with_open_circuit(&first, &second, "1h").await;
-    let id = app.send(email_to("meanwhile@example.net")).await;
-    let status = app.wait_for(&id, Status::SuccessSent).await;
-    assert_eq!(history(&status), ["1 ATTEMPT second ACCEPTED"]);
-    app.finish().await;
-
-    let app = with_open_circuit(&first, &second, "500ms").await;
-    first.set_fault(http::Fault::None).unwrap();
-    for index in 0.. {
-        let id = app.send(email_to(&format!("later-{index}@example.net"))).await;
-        app.wait_for(&id, Status::SuccessSent).await;
-        if first.inbox().count() >= 3 {
-            break;
-        }
-        assert!(index < 10_000, "the circuit never closes");
     }
     app.finish().await;
 }

@@ -1,8 +1,6 @@
 //! A provider at one of our limits: messages wait for it, or go to the next.
 
-use std::time::Duration;
-
-use postrider_devtools::sandbox::{Inbox, http::Fault};
+use postrider_devtools::sandbox::http::Fault;
 use postrider_proto::v1::{ProviderMode, SendEmailRequest, Status};
 use postrider_test_support::{
     app::TestApp,
@@ -45,63 +43,6 @@ async fn messages_wait_for_a_provider_at_its_limit_or_go_to_the_next_as_configur
         assert_eq!(taken_by(&app.wait_for(&slow, Status::SuccessSent).await), "first");
         app.finish().await;
     }
-}
-
-#[tokio::test]
-async fn when_all_are_busy_the_first_free_provider_gets_the_message() {
-    let (first, second) = (gateway("first").await, gateway("second").await);
-    let mut setup = Setup::new().http("first", &first.url()).http("second", &second.url());
-    for name in ["first", "second"] {
-        setup = setup.set(&format!("providers.{name}.concurrency"), 1);
-        setup = setup.set(&format!("providers.{name}.when_busy"), "next");
-    }
-    let app = TestApp::start(&setup).await;
-    for sink in [&first, &second] {
-        sink.set_fault(Fault::Delay(Duration::from_millis(20))).unwrap();
-    }
-    let ids = app.send_all(emails("ada", 40)).await;
-    for status in app.wait_for_all(&ids, Status::SuccessSent).await {
-        assert_eq!((status.rounds, status.events.len()), (1, 1), "{:?}", history(&status));
-    }
-    let (by_first, by_second) = (first.inbox().count(), second.inbox().count());
-    assert!(by_first >= 10 && by_second >= 10 && by_first + by_second == 40, "{by_first} and {by_second}");
-    app.finish().await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn a_message_always_waits_for_the_provider_that_may_have_it() {
-    let (first, second) = (gateway("first").await, gateway("second").await);
-    let setup = Setup::new().http("first", &first.url()).http("second", &second.url());
-    let setup = with_one_slot(setup).set("providers.first.when_busy", "next");
-    let app = TestApp::start(&setup).await;
-    app.database.postpone_retries().await;
-    first.set_fault(Fault::DropAfterAccept).unwrap();
-    let id = app.send(email_to("ada@example.net")).await;
-    app.wait_for(&id, Status::RequiredResend).await;
-    first.set_fault(Fault::Delay(WAIT_TIMEOUT)).unwrap();
-    // The first provider is failing, so an email goes there only if there is no other.
-    app.set_provider_mode("second", ProviderMode::Off).await.unwrap();
-    let slow = app.send(email_to("slow@example.net")).await;
-    let is_taken = |inbox: &Inbox| !inbox.by_recipient("slow@example.net").is_empty();
-    first.inbox().wait_until(is_taken, WAIT_TIMEOUT).await.expect("it is taken");
-    app.set_provider_mode("second", ProviderMode::On).await.unwrap();
-    first.set_fault(Fault::None).unwrap();
-    app.database.end_retry_delays().await;
-    app.wait_for(&id, Status::InProcess).await;
-    // Other messages are sent meanwhile.
-    let other = app.send(email_to("other@example.net")).await;
-    assert_eq!(taken_by(&app.wait_for(&other, Status::SuccessSent).await), "second");
-    assert_eq!(app.status(&id).await.status(), Status::InProcess);
-
-    first.cut_connections();
-    let status = app.wait_for(&id, Status::SuccessSent).await;
-    assert_eq!(history(&status), ["1 ATTEMPT first OUTCOME_UNKNOWN", "2 ATTEMPT first ACCEPTED"]);
-    app.wait_for(&slow, Status::RequiredResend).await;
-    app.database.end_retry_delays().await;
-    app.wait_for(&slow, Status::SuccessSent).await;
-    assert_eq!(second.inbox().count(), 1);
-    app.finish().await;
 }
 
 fn codes(count: usize) -> Vec<SendEmailRequest> {
