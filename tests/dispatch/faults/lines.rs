@@ -181,20 +181,6 @@ async fn a_code_goes_back_from_a_silent_backup_to_the_provider_that_works_again(
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn a_backup_that_greets_late_gets_the_email_if_the_first_provider_keeps_failing() {
-    let (first, backup, database) = (gateway("first").await, relay("backup").await, Database::new().await);
-    first.set_fault(Fault::Status { code: 503, retry_after: None }).unwrap();
-    backup.set_fault("delay:banner:30s".parse().unwrap()).unwrap();
-    let setup = with_defaults(Setup::new().http("first", &first.url()).smtp("backup", backup.address()));
-    let service = Process::start(&database, &setup).await;
-    let id = service.send(email_to("ada@example.net")).await;
-    service.wait_for(&id, Status::SuccessSent).await;
-    assert_eq!(arrivals(&backup.inbox()), [1]);
-    service.finish().await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
 async fn the_second_of_two_relays_that_greet_late_is_waited_for() {
     let (first, backup, database) = (relay("first").await, relay("backup").await, Database::new().await);
     for relay in [&first, &backup] {

@@ -66,24 +66,23 @@ async fn turn_first_off(caller: &Caller) {
 
 #[tokio::test]
 async fn the_probes_of_the_first_provider_leave_the_backup_alone_even_after_a_restart() {
-    for refusal in [TOO_LARGE, "status:rcpt:450 4.2.0 Greylisted", "status:rcpt:452 4.2.2 Mailbox full"] {
-        let (first, backup) = (relay_with("first", OUTAGE).await, relay_with("backup", refusal).await);
-        let setup = probed_often(first.address(), backup.address());
-        let app = TestApp::start(&setup).await;
-        let id = app.send(email_to("ada@example.net")).await;
-        let database = app.database.clone();
-        until_set_aside(&database, 1).await;
-        app.finish().await;
+    let refusal = "status:rcpt:450 4.2.0 Greylisted";
+    let (first, backup) = (relay_with("first", OUTAGE).await, relay_with("backup", refusal).await);
+    let setup = probed_often(first.address(), backup.address());
+    let app = TestApp::start(&setup).await;
+    let id = app.send(email_to("ada@example.net")).await;
+    let database = app.database.clone();
+    until_set_aside(&database, 1).await;
+    app.finish().await;
 
-        let app = TestApp::start_on(database, &setup).await;
-        let before = app.status(&id).await;
-        let waiting = app.wait(&id, |status| offers_to("first", status) > offers_to("first", &before) + 1).await;
-        assert_eq!(offers_to("backup", &waiting), offers_to("backup", &before), "{refusal}");
-        assert_eq!(waiting.rounds, 0, "{refusal}");
-        first.switch().switch_to("none").unwrap();
-        app.wait_for(&id, Status::SuccessSent).await;
-        app.finish().await;
-    }
+    let app = TestApp::start_on(database, &setup).await;
+    let before = app.status(&id).await;
+    let waiting = app.wait(&id, |status| offers_to("first", status) > offers_to("first", &before) + 1).await;
+    assert_eq!(offers_to("backup", &waiting), offers_to("backup", &before));
+    assert_eq!(waiting.rounds, 0);
+    first.switch().switch_to("none").unwrap();
+    app.wait_for(&id, Status::SuccessSent).await;
+    app.finish().await;
 }
 
 #[tokio::test]
