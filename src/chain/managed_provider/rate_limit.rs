@@ -203,6 +203,18 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn a_single_call_waits_for_no_turn_and_the_next_one_does() {
+        let limit = RateLimit::new(Some(0.25));
+        limit.set_rate(0.125, Some(0.5), &DatabaseClock::default());
+        for _ in 0..2 {
+            // A little more than a cycle.
+            advance(Duration::from_millis(8500)).await;
+            assert!(limit.acquire(false).now_or_never().is_some());
+            assert!(limit.acquire(false).now_or_never().is_none());
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn waiting_calls_use_the_new_rate_and_a_change_allows_no_burst() {
         let limit = RateLimit::new(Some(1.0));
         limit.set_rate(0.01, None, &DatabaseClock::default());

@@ -7,8 +7,10 @@ use std::{
 
 use axum::{Json, Router, http::StatusCode, routing::post};
 use futures_util::future::join_all;
-use postrider_config::KeyHash;
+use postrider_config::{KeyHash, PlanLimits};
 use postrider_devtools::sandbox::smtp::SmtpServer;
+use postrider_email::delivery::ProviderName;
+use postrider_shared_health::LimitCharge;
 use postrider_test_support::{
     app::TestApp, caller::until, documents::blocks, postgres::Database, setup::Setup, smtp_client::SmtpClient,
 };
@@ -164,10 +166,17 @@ async fn a_warm_backup_with_100_a_month_takes_a_reset_in_an_outage_on_the_25th()
     let setup =
         guide(SENSITIVE).unset("chains.default").default_chain(weights).set("providers.backup.messages_per_month", 100);
     let database = Arc::new(Database::new().await);
-    for day in 1..=25 {
+    // By the 23rd, the weights have used half of the month, and one test email a day some more.
+    database.set_clock("2041-03-23 10:23").await;
+    let limits = PlanLimits { per_month: Some(100), ..PlanLimits::default() };
+    let charge = LimitCharge { recipients: 70, limits, max: limits };
+    let store = database.another_process().await;
+    store.outbox.charge_limits(&ProviderName::new("backup"), charge).await.unwrap();
+    store.close().await;
+    for day in 24..=25 {
         database.set_clock(&format!("2041-03-{day:02} 10:{day:02}")).await;
         let shop = Shop::start_on(database.clone(), setup.clone(), usize::MAX).await;
-        // By weight alone, these emails would take 125 of the backup's month.
+        // By weight alone, these emails would take five more each day.
         for group in 0..10 {
             let addresses = Vec::from_iter((0..10).map(|number| format!("{day}-{group}-{number}@example.net")));
             join_all(addresses.iter().map(|address| shop.submit(address, "Receipt"))).await;
@@ -180,7 +189,7 @@ async fn a_warm_backup_with_100_a_month_takes_a_reset_in_an_outage_on_the_25th()
             continue;
         }
         let used: i64 = database.scalar("select sum(recipients)::bigint from provider_daily_count").await;
-        assert!((50..75).contains(&used), "{used}");
+        assert!((72..75).contains(&used), "{used}");
         shop.assert_that_a_reset_survives_an_outage().await;
     }
 }

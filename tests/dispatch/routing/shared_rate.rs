@@ -98,20 +98,6 @@ async fn together_the_processes_keep_a_low_rate() {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn a_single_email_waits_for_no_turn() {
-    let cluster = Cluster::start(2, 0.25, 1).await;
-    for name in ["ada", "bob"] {
-        // A little more than a cycle, so that the second email would just have missed a turn.
-        sleep(Duration::from_millis(8500)).await;
-        let started = Instant::now();
-        cluster.send(name, 1).await;
-        let delay = cluster.accepted.lock().unwrap().pop().unwrap() - started;
-        assert!(delay < Duration::from_secs(3), "{delay:?}");
-    }
-}
-
-#[tokio::test]
-#[ignore = "slow"]
 async fn the_backup_takes_the_rest_if_the_rate_is_set_too_high() {
     let cluster = Cluster::start(2, 10.0, 1).await;
     let throttled = cluster.send("ada", 100).await;

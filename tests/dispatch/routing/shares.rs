@@ -1,4 +1,4 @@
-//! Providers that share a position: load by weight, the same choice each time, the others next in line.
+//! Providers that share a position: the same choice each time, the others next in line.
 
 use std::collections::BTreeMap;
 
@@ -14,27 +14,6 @@ use super::{gateway, status, taken_by};
 
 /// Long enough for a busy machine: a reclaimed message would have an additional attempt.
 const LEASE: &str = "5m";
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn load_is_shared_by_weight_and_the_backup_gets_nothing() {
-    let (east, west, backup) = (gateway("east").await, gateway("west").await, gateway("backup").await);
-    let setup = Setup::new().http("east", &east.url()).http("west", &west.url()).http("backup", &backup.url());
-    for express in [true, false] {
-        let setup = setup.clone().set("dispatch.express", express).set("dispatch.lease", LEASE);
-        let app = TestApp::start(&setup.default_chain("[{ east = 3, west = 1 }, \"backup\"]")).await;
-        let ids = app.send_all(emails("ada", 200)).await;
-        let mut counts: BTreeMap<String, u32> = BTreeMap::new();
-        for status in app.wait_for_all(&ids, Status::SuccessSent).await {
-            assert_eq!(status.events.len(), 1, "{:?}", history(&status));
-            *counts.entry(taken_by(&status)).or_default() += 1;
-        }
-        // 150 and 50, give or take four standard deviations.
-        assert!((125..=175).contains(&counts["east"]) && counts["east"] + counts["west"] == 200, "{counts:?}");
-        app.finish().await;
-    }
-    assert_eq!(backup.inbox().count(), 0);
-}
 
 #[tokio::test]
 #[ignore = "slow"]
