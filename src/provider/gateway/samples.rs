@@ -138,3 +138,6 @@ fn with_fields(mut email: Value, fields: &Value) -> Value {
     email["recipients"] = mailboxes.enumerate().map(recipient).collect();
     email
 }
+
+#[cfg(test)]
+mod tests;
