@@ -2,7 +2,7 @@
 
 use std::{net::SocketAddr, time::Duration};
 
-use futures_util::{StreamExt, stream};
+use futures_util::{StreamExt, future::join_all, stream};
 use postrider_devtools::sandbox::smtp::SmtpServer;
 use postrider_proto::v1::{
     GetStatusResponse, Priority, Problem, ProblemSeverity, ProviderCondition, SendEmailRequest, Status,
@@ -242,8 +242,8 @@ async fn relay_with_dns() -> SmtpPeer {
 #[ignore = "slow"]
 async fn mistyped_domains_raise_no_critical_problem_and_hold_up_no_email() {
     let (first, strict, lenient) = (relay_with_dns().await, relay_with_dns().await, relay("backup").await);
-    for addresses in [vec![first.address], vec![first.address, strict.address], vec![first.address, lenient.address()]]
-    {
+    let chains = [vec![first.address], vec![first.address, strict.address], vec![first.address, lenient.address()]];
+    join_all(chains.into_iter().map(async |addresses: Vec<SocketAddr>| {
         let app = service(&addresses).await;
         let mut ids = Vec::new();
         for number in 0..5 {
@@ -261,7 +261,8 @@ async fn mistyped_domains_raise_no_critical_problem_and_hold_up_no_email() {
         assert!(!has_condition(&app, ProviderCondition::Failing).await && !app.waits("first"));
         assert_eq!(first_round(&app, "bob@example.net").await.status(), Status::SuccessSent);
         app.finish().await;
-    }
+    }))
+    .await;
 }
 
 #[tokio::test]

@@ -1,6 +1,7 @@
 //! Refusals with words that a recipient or a receiver has chosen: other emails are not held up.
 
 use axum::{Json, Router, http::StatusCode};
+use futures_util::future::join_all;
 use postrider_proto::v1::{ProviderCondition, Status};
 use postrider_test_support::{
     app::TestApp,
@@ -93,16 +94,18 @@ async fn assert_that_it_takes_three_recipients(setup: Setup) {
 #[tokio::test]
 #[ignore = "slow"]
 async fn one_recipient_does_not_stop_the_only_relay() {
-    for reply in [
+    let replies = [
         "550 The sending account is disabled",
         "550 5.7.1 Sender domain is not verified",
         "450 4.7.1 Recipient address rejected: rate limit exceeded, too many messages",
         "421 4.7.0 Try again later",
-    ] {
+    ];
+    join_all(replies.into_iter().map(async |reply: &'static str| {
         let relay = refusing_relay(reply).await;
         let setup = Setup::new().smtp("only", relay.address).set("providers.only.throttle_rest", "5m");
         assert_that_it_takes_three_recipients(setup).await;
-    }
+    }))
+    .await;
 }
 
 #[tokio::test]

@@ -6,6 +6,7 @@ use std::{
 };
 
 use axum::{Json, Router, http::StatusCode};
+use futures_util::future::join_all;
 use postrider_devtools::sandbox::http::HttpServer;
 use postrider_proto::v1::Status;
 use postrider_test_support::{
@@ -83,7 +84,7 @@ fn limited_api(limit: usize, accepted: Arc<Mutex<Vec<Instant>>>) -> Router {
 #[tokio::test]
 #[ignore = "slow"]
 async fn together_the_processes_keep_a_low_rate() {
-    for (processes, rate) in [(3, 2), (2, 1)] {
+    join_all([(3, 2), (2, 1)].into_iter().map(async |(processes, rate): (usize, usize)| {
         let cluster = Cluster::start(processes, rate as f64, rate).await;
         // Idle processes are the worst case: their first calls come together.
         sleep(Duration::from_secs(3)).await;
@@ -93,7 +94,8 @@ async fn together_the_processes_keep_a_low_rate() {
         let accepted = cluster.accepted.lock().unwrap();
         let duration = accepted[accepted.len() - 1] - accepted[0];
         assert!(duration < Duration::from_secs(36), "{processes}: turns are left unused in {duration:?}");
-    }
+    }))
+    .await;
 }
 
 #[tokio::test]
