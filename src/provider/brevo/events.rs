@@ -95,3 +95,52 @@ fn parse_our_id(custom: &str) -> Option<String> {
     let id = custom.strip_prefix(MESSAGE_ID_FIELD)?.strip_prefix(':')?;
     Some(id.to_owned())
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::events::variants::{ADDRESS, BANNED, ID, OVER_QUOTA, UNKNOWN_USER, check, read_item};
+
+    fn read(event: &Value) -> EventBatch {
+        read_item(event, BrevoEvent::convert)
+    }
+
+    fn bounce() -> Value {
+        let custom = format!("{MESSAGE_ID_FIELD}:{}", *ID);
+        json!({"event": "hard_bounce", "email": ADDRESS, "X-Mailin-custom": custom, "reason": UNKNOWN_USER})
+    }
+
+    #[test]
+    fn addresses_that_brevo_blocks_are_not_suppressed() {
+        let variants = [
+            (json!({"event": "blocked"}), "Bounced Other"),
+            (json!({"event": "blocked", "reason": BANNED}), "Bounced Other"),
+            (json!({"event": "soft_bounce", "reason": BANNED}), "Bounced Blocked Ip"),
+            (json!({"event": "error", "reason": "The sender you used is not valid"}), "Bounced Other Account"),
+            (json!({"event": "error", "reason": "No template for account@example.net"}), "Bounced Other"),
+            (json!({"event": "soft_bounce"}), "Bounced NoSuchAddress"),
+            (json!({"event": "unsubscribed"}), "Unsubscribed"),
+        ];
+        check(read, &bounce(), &variants);
+    }
+
+    #[test]
+    fn brevo_has_two_names_for_a_complaint() {
+        let variants = ["spam", "complaint"].map(|name| (json!({"event": name}), "Complained, suppressed"));
+        check(read, &bounce(), &variants);
+    }
+
+    #[test]
+    fn a_quota_in_an_error_about_an_address_starts_no_cooldown() {
+        let error = |reason: &str| json!({"event": "error", "reason": reason});
+        let variants = [
+            (error("Not enough credits"), OVER_QUOTA),
+            (error("Invalid: \"my quota is\"@example.net"), "Bounced Other Account"),
+            (error("Mailbox over quota"), "Bounced Other Account"),
+            (error("Recipient over quota"), "Bounced Other"),
+        ];
+        check(read, &bounce(), &variants);
+    }
+}

@@ -12,6 +12,8 @@ mod email_events;
 mod forward;
 mod reply_text;
 pub(super) mod report_email;
+#[cfg(test)]
+pub(super) mod variants;
 
 use futures_util::future::BoxFuture;
 use http::{HeaderMap, StatusCode};

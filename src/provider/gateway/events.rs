@@ -240,3 +240,6 @@ fn optional_text(field: &str, value: Value) -> Result<Option<String>, String> {
         _ => Err(format!("{field}: expected a string")),
     }
 }
+
+#[cfg(test)]
+mod tests;

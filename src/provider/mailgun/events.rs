@@ -185,3 +185,38 @@ impl MailgunEvent {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::events::variants::{ADDRESS, BANNED, ID, SUPPRESSED, check, read_item};
+
+    fn read(event: &Value) -> EventBatch {
+        read_item(event, MailgunEvent::convert)
+    }
+
+    fn bounce() -> Value {
+        json!({
+            "event": "failed", "id": "1", "timestamp": 1_800_000_000.25, "recipient": ADDRESS,
+            "user-variables": {"postrider_id": *ID}, "severity": "permanent", "reason": "bounce",
+            "delivery-status": {"code": 550, "message": "5.1.1 User unknown", "description": ""},
+        })
+    }
+
+    #[test]
+    fn drops_and_expired_emails_of_mailgun_do_not_suppress() {
+        let variants = [
+            (json!({"reason": "suppress-bounce", "delivery-status": {"code": 605}}), "Bounced Other"),
+            (json!({"reason": "espblock", "delivery-status": {"message": BANNED}}), "Bounced Blocked Ip"),
+            (json!({"reason": "espblock", "delivery-status": {"message": "Refused"}}), "Bounced Blocked"),
+            (json!({"reason": "suppress-bounce", "delivery-status": {"message": BANNED}}), "Bounced Other"),
+            (json!({"reason": "old"}), "Bounced NoSuchAddress"),
+            (json!({"reason": "generic", "delivery-status": {"code": "5.1.1", "message": ""}}), SUPPRESSED),
+            (json!({"event": "unsubscribed", "delivery-status": null}), "Unsubscribed"),
+            (json!({"event": "accepted", "user-variables": []}), ""),
+        ];
+        check(read, &bounce(), &variants);
+    }
+}

@@ -104,3 +104,48 @@ fn bounce_kind(bounce_type: &str, details: &str) -> Option<RawEventKind> {
 fn is_final(details: &str) -> bool {
     details.to_ascii_lowercase().contains("expired") || has_permanent_code("", details)
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::events::variants::{ADDRESS, BANNED, ID, SUPPRESSED, UNKNOWN_USER, check, read_item};
+
+    fn read(event: &Value) -> EventBatch {
+        read_item(event, PostmarkEvent::convert)
+    }
+
+    fn bounce() -> Value {
+        json!({
+            "RecordType": "Bounce", "Type": "HardBounce", "ID": 1, "Email": ADDRESS,
+            "Metadata": {"postrider_id": *ID}, "Details": format!("smtp;{UNKNOWN_USER}"),
+        })
+    }
+
+    #[test]
+    fn not_every_bounce_or_subscription_change_of_postmark_is_one() {
+        let change = |reason: &str| {
+            json!({
+                "RecordType": "SubscriptionChange", "Origin": "Recipient", "SuppressSending": true,
+                "SuppressionReason": reason,
+            })
+        };
+        let variants = [
+            (json!({"Type": "AutoResponder"}), ""),
+            (json!({"Type": "SpamNotification"}), "Bounced Content"),
+            (json!({"Type": "Transient", "Details": "smtp; 554 4.4.7 Message expired"}), "Bounced Other"),
+            (json!({"Type": "Transient", "Details": "smtp;554 5.4.14 Hop count exceeded"}), "Bounced Other"),
+            (json!({"Type": "Transient", "Details": "smtp;451 4.3.0 Try again later"}), "Delayed"),
+            (json!({"Type": "Blocked", "Details": BANNED}), "Bounced Blocked Ip"),
+            (json!({"Type": "SpamNotification", "Details": BANNED}), "Bounced Blocked Ip"),
+            (json!({"Type": "SpamNotification", "Details": "550 [192.0.2.1] Message is spam"}), "Bounced Content"),
+            (json!({"Type": "VirusNotification", "Details": BANNED}), "Bounced Blocked"),
+            (json!({"Type": "DMARCPolicy", "Details": ""}), "Bounced Blocked Authentication"),
+            (json!({"Details": ""}), SUPPRESSED),
+            (change("ManualSuppression"), "Unsubscribed"),
+            (change("HardBounce"), ""),
+        ];
+        check(read, &bounce(), &variants);
+    }
+}

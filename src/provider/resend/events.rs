@@ -146,3 +146,55 @@ impl ResendBounce {
         self.diagnostic_code[0].as_str().or(self.diagnostic_code.as_str()).or(message)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::events::variants::{
+        ABOUT_ACCOUNT, ADDRESS, BANNED, ID, OVER_QUOTA, SUPPRESSED, UNKNOWN_USER, assert_spares_account, check, merge,
+        read_item,
+    };
+
+    fn read(event: &Value) -> EventBatch {
+        read_item(event, |event: ResendEvent| event.convert("1"))
+    }
+
+    fn unknown_user() -> Value {
+        let bounce = json!({
+            "type": "Permanent", "subType": "General", "diagnosticCode": [format!("smtp; {UNKNOWN_USER}")],
+            "message": "Remove this address. Hard bounces can harm your reputation as a sender.",
+        });
+        json!({"type": "email.bounced", "data": {"to": [ADDRESS], "tags": {"postrider_id": *ID}, "bounce": bounce}})
+    }
+
+    #[test]
+    fn without_a_reply_the_category_of_resend_counts() {
+        let bounce = |sub_type: &str| json!({"data": {"bounce": {"subType": sub_type, "diagnosticCode": null}}});
+        let failed =
+            |reason: &str| json!({"type": "email.failed", "data": {"bounce": null, "failed": {"reason": reason}}});
+        let variants = [
+            (failed("invalid_recipient"), "Bounced Other"),
+            (json!({"data": {"bounce": {"diagnosticCode": [BANNED]}}}), "Bounced Blocked Ip"),
+            (bounce("General"), SUPPRESSED),
+            (bounce("Suppressed"), "Bounced Other"),
+            (bounce("MailboxFull"), "Bounced MailboxFull"),
+            (json!({"data": {"bounce": {"type": "Transient", "diagnosticCode": null}}}), "Bounced Other"),
+            // An automatic reply.
+            (json!({"data": {"bounce": {"type": "Transient", "diagnosticCode": [null]}}}), ""),
+            (json!({"data": {"to": [format!("Anna Berg <{ADDRESS}>")]}}), SUPPRESSED),
+            (failed("reached_daily_quota"), OVER_QUOTA),
+        ];
+        check(read, &unknown_user(), &variants);
+    }
+
+    #[test]
+    fn no_reply_of_a_receiver_suspends_the_account() {
+        for reply in ABOUT_ACCOUNT {
+            let bounce = merge(unknown_user(), &json!({"data": {"bounce": {"diagnosticCode": [reply]}}}));
+            assert_spares_account(&read(&bounce), reply);
+            assert_spares_account(&read(&merge(bounce, &json!({"data": {"to": [], "tags": null}}))), reply);
+        }
+    }
+}

@@ -133,3 +133,51 @@ impl SendgridEvent {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::events::variants::{
+        ABOUT_ACCOUNT, ADDRESS, BANNED, ID, OVER_QUOTA, UNKNOWN_USER, assert_spares_account, check, merge, read_item,
+    };
+
+    fn read(event: &Value) -> EventBatch {
+        read_item(event, SendgridEvent::convert)
+    }
+
+    fn bounce() -> Value {
+        json!({
+            "event": "bounce", "type": "bounce", "email": ADDRESS, "postrider_id": *ID, "status": "5.0.0",
+            "reason": UNKNOWN_USER, "bounce_classification": "Invalid Address",
+        })
+    }
+
+    #[test]
+    fn drops_and_blocks_of_sendgrid_do_not_suppress() {
+        let variants = [
+            (json!({"event": "dropped", "reason": "Bounced Address"}), "Bounced Other"),
+            (json!({"type": "blocked", "bounce_classification": "Reputation"}), "Bounced Blocked"),
+            (json!({"event": "group_unsubscribe"}), "Unsubscribed"),
+            (json!({"type": "blocked", "reason": BANNED}), "Bounced Blocked Ip"),
+            (json!({"event": "deferred", "reason": null, "response": BANNED}), "Delayed Ip"),
+            (json!({"event": "dropped", "reason": BANNED}), "Bounced Other"),
+            (
+                json!({"type": "blocked", "reason": "554 5.7.9 Message not accepted for policy reasons"}),
+                "Bounced Blocked Authentication",
+            ),
+            (json!({"event": "dropped", "reason": "Recipient List over Package Quota"}), OVER_QUOTA),
+        ];
+        check(read, &bounce(), &variants);
+    }
+
+    #[test]
+    fn no_reply_of_a_receiver_suspends_the_account() {
+        for reply in ABOUT_ACCOUNT {
+            let bounce = merge(bounce(), &json!({"reason": reply}));
+            assert_spares_account(&read(&bounce), reply);
+            assert_spares_account(&read(&merge(bounce, &json!({"email": null, "postrider_id": null}))), reply);
+        }
+    }
+}

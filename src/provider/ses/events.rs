@@ -173,3 +173,61 @@ pub(crate) fn bounce_kind(bounce_type: &str, sub_type: &str) -> RawEventKind {
     };
     RawEventKind::BounceWithHint(Bounce { permanent, reason })
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::events::variants::{ADDRESS, BANNED, ID, SUPPRESSED, UNKNOWN_USER, check, read_item};
+
+    fn read(event: &Value) -> EventBatch {
+        read_item(event, |event: SesEvent| event.convert("1"))
+    }
+
+    fn bounce() -> Value {
+        let failed = json!([{"emailAddress": ADDRESS, "diagnosticCode": format!("smtp; {UNKNOWN_USER}")}]);
+        json!({
+            "eventType": "Bounce",
+            "mail": {"destination": [ADDRESS], "tags": {"postrider_id": [*ID]}},
+            "bounce": {"bounceType": "Permanent", "bounceSubType": "General", "bouncedRecipients": failed},
+        })
+    }
+
+    #[test]
+    fn an_automatic_reply_that_ses_reports_as_a_bounce_is_ignored() {
+        let transient =
+            |recipient: Value| json!({"bounce": {"bounceType": "Transient", "bouncedRecipients": [recipient]}});
+        let variants = [
+            (transient(json!({"emailAddress": ADDRESS})), ""),
+            (transient(json!({"emailAddress": ADDRESS, "action": "failed", "status": "4.4.7"})), "Bounced Other"),
+        ];
+        check(read, &bounce(), &variants);
+    }
+
+    #[test]
+    fn not_every_bounce_or_complaint_of_ses_is_one() {
+        let complaint = |field: &str, value: &str| {
+            let details = json!({"complainedRecipients": [{"emailAddress": ADDRESS}], field: value});
+            json!({"eventType": "Complaint", "bounce": null, "complaint": details})
+        };
+        let delay = |delay_type: &str, reply: &str| {
+            let recipients = json!([{"emailAddress": ADDRESS, "diagnosticCode": reply}]);
+            let details = json!({"delayType": delay_type, "delayedRecipients": recipients});
+            json!({"eventType": "DeliveryDelay", "bounce": null, "deliveryDelay": details})
+        };
+        let variants = [
+            (delay("General", BANNED), "Delayed Ip"),
+            (delay("IPFailure", ""), "Delayed Ip"),
+            (delay("InternalFailure", ""), "Delayed Account"),
+            (delay("SpamDetected", BANNED), "Delayed"),
+            (json!({"eventType": null, "notificationType": "Bounce"}), SUPPRESSED),
+            (json!({"bounce": {"bounceSubType": "OnAccountSuppressionList"}}), "Bounced Other"),
+            (json!({"bounce": {"bouncedRecipients": [{"emailAddress": ADDRESS, "action": "delayed"}]}}), "Delayed"),
+            (json!({"eventType": "Reject", "bounce": null, "reject": {"reason": "Bad content"}}), "Bounced Content"),
+            (complaint("complaintFeedbackType", "not-spam"), ""),
+            (complaint("complaintSubType", "OnAccountSuppressionList"), "Bounced Other"),
+        ];
+        check(read, &bounce(), &variants);
+    }
+}

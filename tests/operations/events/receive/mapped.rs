@@ -5,7 +5,7 @@ use postrider_proto::v1::Status;
 use postrider_test_support::{
     caller::{email_to, history, until},
     events::{
-        bodies::{merge, rfc3339},
+        bodies::rfc3339,
         now,
         signing::{PASSWORD, Post, SECRET, standard_webhook},
     },
@@ -17,15 +17,13 @@ use postrider_test_support::{
     smtp_peer::{Action, Script, SmtpPeer, say},
 };
 use reqwest::Method;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{Account, Kind, UNKNOWN_USER, in_short};
 
 /// The ID in each reply of the test's relay.
 const QUEUE_ID: &str = "PEER1234";
 
-const UNKNOWN: &str = "550 5.1.1 User unknown";
-const BLOCKED: &str = "550 5.7.1 Client host [192.0.2.1] blocked using Spamhaus";
 const UNVERIFIED: &str = "550 From header sender domain not verified (bounce.shop.example)";
 
 fn with_mapping(setup: Setup, name: &str) -> Setup {
@@ -33,81 +31,25 @@ fn with_mapping(setup: Setup, name: &str) -> Setup {
     setup.set("providers.mail.mapping_file", file.to_str()).set("providers.mail.events.secret", SECRET)
 }
 
-/// Posts events about one email. Each must add this to the history, and leave the address suppressed or not.
-async fn assert_events(mapping: &str, rows: Vec<(Post, &str, bool)>) {
-    let mut account = Account::start_with(Kind::Smtp, |setup| with_mapping(setup, mapping)).await;
+#[tokio::test]
+async fn the_events_of_smtp2go_name_an_email_by_the_id_in_the_reply() {
+    let mut account = Account::start_with(Kind::Smtp, |setup| with_mapping(setup, "smtp2go")).await;
     let sent = account.send(&["ada+shop@example.net"]).await;
-    for (post, expected, is_suppressed) in rows {
+    let event = json!({
+        "event": "bounce", "bounce": "hard", "message": "550 5.1.1 User unknown", "email_id": QUEUE_ID,
+        "rcpt": sent.to[0], "time": rfc3339(now()),
+    });
+    let mislabeled = Post::new(&event).with("content-type", "application/x-www-form-urlencoded");
+    for post in [Post::new(&event), Post::form(&event), mislabeled] {
         let post = post.with_password(SECRET);
         for _ in 0..2 {
             let (status, answer) = account.post(&post).await;
             assert_eq!((status, &answer["unreadable"]), (200, &json!(0)), "{answer}");
         }
         let found: Vec<String> = account.history(&sent.id).await.iter().map(in_short).collect();
-        assert_eq!(found.join(", "), expected, "{}", post.body);
-        assert_eq!(account.is_suppressed(&sent.to[0]).await, is_suppressed, "{}", post.body);
+        assert_eq!(found, ["Bounced NoSuchAddress"], "{}", post.body);
+        assert!(account.is_suppressed(&sent.to[0]).await, "{}", post.body);
         account.app.database.execute("delete from delivery_event; delete from suppression").await;
-    }
-    account.app.finish().await;
-}
-
-#[tokio::test]
-async fn the_events_of_smtp2go_name_an_email_by_the_id_in_the_reply() {
-    let rows = [
-        (json!({"event": "processed"}), "", false),
-        (json!({"event": "delivered", "message": "250 OK"}), "Delivered", false),
-        (json!({"event": "bounce", "bounce": "hard", "message": UNKNOWN}), "Bounced NoSuchAddress", true),
-        (json!({"event": "bounce", "bounce": "soft", "message": BLOCKED}), "Bounced Blocked Ip", false),
-        (json!({"event": "reject", "message": UNKNOWN}), "Bounced Other", false),
-        (json!({"event": "reject", "context": "ada+shop@example.net is suppressed"}), "Bounced Other", false),
-        (json!({"event": "reject", "message": UNVERIFIED}), "Bounced Other Account", false),
-        (json!({"event": "reject"}), "Bounced Other Account", false),
-        (json!({"event": "spam"}), "Complained", true),
-    ];
-    let common = json!({"email_id": QUEUE_ID, "rcpt": "ada+shop@example.net", "time": rfc3339(now())});
-    let mut posts = Vec::new();
-    for (fields, expected, is_suppressed) in rows {
-        let event = merge(common.clone(), &fields);
-        let mislabeled = Post::new(&event).with("content-type", "application/x-www-form-urlencoded");
-        posts.extend([Post::new(&event), Post::form(&event), mislabeled].map(|post| (post, expected, is_suppressed)));
-    }
-    assert_events("smtp2go", posts).await;
-}
-
-#[tokio::test]
-async fn a_rejection_by_mandrill_is_about_the_account_unless_its_reason_is_the_address_or_a_rule() {
-    let event = |reject: Value| {
-        let message = json!({"email": "ada+shop@example.net", "state": "rejected", "reject": reject});
-        let events = json!([{"event": "reject", "_id": QUEUE_ID, "ts": now(), "msg": message}]);
-        Post::form(&json!({"mandrill_events": events.to_string()}))
-    };
-    let rows = vec![
-        (event(Value::Null), "Bounced Other Account", false),
-        (event(json!({"reason": "unsigned"})), "Bounced Other Account", false),
-        (event(json!({"reason": "hard-bounce"})), "Bounced Other", false),
-        (event(json!({"reason": "soft-bounce"})), "Bounced Other", false),
-        (event(json!({"reason": "rule"})), "Bounced Other", false),
-    ];
-    assert_events("mandrill", rows).await;
-}
-
-#[tokio::test]
-async fn a_mapping_can_state_the_cause_of_a_bounce_or_a_delay() {
-    let settings = |setup: Setup| {
-        setup.set("providers.mail.mapping", "def events: .;").set("providers.mail.events.secret", SECRET)
-    };
-    let mut account = Account::start_with(Kind::Smtp, settings).await;
-    for (kind, cause, expected) in [
-        ("BOUNCED", "ACCOUNT", "Bounced Other Account"),
-        ("DELAYED", "ip", "Delayed Ip"),
-        ("DELIVERED", "ACCOUNT", "Delivered"),
-        ("BOUNCED", "a text of the gateway's own", "Bounced Other"),
-    ] {
-        let sent = account.send(&[format!("{kind}-{}@example.net", cause.len())]).await;
-        let post = Post::new(json!({"kind": kind, "cause": cause, "message_id": sent.id}));
-        let (status, answer) = account.post(&post.with_password(SECRET)).await;
-        assert_eq!((status, &answer["unreadable"]), (200, &json!(0)), "{answer}");
-        assert_eq!(account.latest(&sent.id).await, [expected]);
     }
     account.app.finish().await;
 }
@@ -145,25 +87,6 @@ async fn the_rejection_of_an_email_that_the_relay_has_refused_changes_nothing() 
     assert_eq!(account.post(&Post::new(event).with_password(SECRET)).await.0, 200);
     assert_eq!(account.app.database.count("delivery_event").await, 0);
     account.app.finish().await;
-}
-
-#[tokio::test]
-async fn the_events_of_mailersend_are_read() {
-    let event = |kind: &str, meta: Value| {
-        let data = json!({"id": kind, "type": kind, "message_id": QUEUE_ID, "recipient": "ada+shop@example.net", "meta": meta});
-        Post::new(json!({"type": format!("activity.{kind}"), "created_at": rfc3339(now()), "data": data}))
-    };
-    let rows = vec![
-        (Post::new(json!({"type": "webhook.test"})), "", false),
-        (event("sent", json!([])), "", false),
-        (event("delivered", json!([])), "Delivered", false),
-        (event("deferred", json!([])), "Delayed", false),
-        (event("hard_bounced", json!({"bounce_code": 550, "bounce_reason": UNKNOWN})), "Bounced NoSuchAddress", true),
-        (event("soft_bounced", json!({"bounce_reason": BLOCKED})), "Bounced Blocked Ip", false),
-        (event("suppressed", json!([])), "Bounced Other", false),
-        (event("spam_complaints", json!([])), "Complained", true),
-    ];
-    assert_events("mailersend", rows).await;
 }
 
 #[tokio::test]
@@ -305,34 +228,6 @@ async fn a_failure_is_logged_with_its_line_and_only_the_sender_sees_the_values()
     process.wrote(reason).await;
     assert!(!process.log().contains("ada@example.net"));
     process.finish().await;
-}
-
-#[tokio::test]
-async fn a_failure_names_the_line_of_the_mistake() {
-    let mapping = r#"def lower:
-        ascii_downcase;
-    def place: .text;
-    def events:
-        if .line == 2 then [.text, 1] | map(lower)
-        elif .line == 4 then place = 1 | .text.field
-        elif .line == 8 then {kind: .text,
-            recipient: (.missing | ascii_downcase),
-            id: .text}
-        elif .line == 11 then {text} | del(.a) | .b = 1 | (try error catch .)
-            | .text.field
-        elif .line == 12 then .text + 1
-        elif .line == 13 then "\(.text | fromjson)"
-        else error("no") end;"#;
-    let settings =
-        |setup: Setup| setup.set("providers.mail.mapping", mapping).set("providers.mail.events.secret", SECRET);
-    let account = Account::start_with(Kind::Smtp, settings).await;
-    // After an update through a function, only the first line of `events` is known.
-    for line in [2, 4, 8, 11, 12, 13, 14] {
-        let (status, answer) = account.post(&Post::new(json!({"line": line, "text": "x"})).with_password(SECRET)).await;
-        assert_eq!(status, 503, "{answer}");
-        assert!(answer["error"].as_str().unwrap().contains(&format!("(line {line})")), "{line}: {answer}");
-    }
-    account.app.finish().await;
 }
 
 #[test]

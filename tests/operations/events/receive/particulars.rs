@@ -17,69 +17,24 @@ use time::OffsetDateTime;
 
 use super::{Account, Kind, UNKNOWN_USER, mailbox};
 
-/// Changes the bounce of an unknown user by each patch, and compares what is shown and whether it suppresses.
-async fn check_variants(kind: Kind, variants: &[(Value, &str)]) {
-    let mut account = Account::start(kind).await;
-    for (index, (patch, expected)) in variants.iter().enumerate() {
+/// The tables beside each provider's parser have the other variants.
+#[tokio::test]
+async fn what_is_read_from_an_event_is_stored_and_shown() {
+    let mut account = Account::start(Kind::Http).await;
+    let variants = [
+        (json!({"bounce_reason": "BLOCKED", "cause": "AUTHENTICATION"}), "Bounced Blocked Authentication", false),
+        (json!({"kind": "DELAYED", "cause": "IP"}), "Delayed Ip", false),
+        (json!({"permanent": false}), "Bounced NoSuchAddress", false),
+        (json!({"recipient": null}), "Bounced NoSuchAddress", true),
+        (json!({"kind": "UNSUBSCRIBED"}), "Unsubscribed", false),
+    ];
+    for (index, (patch, shown, is_suppressed)) in variants.into_iter().enumerate() {
         let sent = account.send(&[format!("variant-{index}@example.net")]).await;
-        let patch = patch.to_string().replace("ADDRESS@", &sent.to[0]).parse().unwrap();
         account.report(&[merge(account.event(&sent, UNKNOWN_USER), &patch)]).await;
-        let suppressed = if account.is_suppressed(&sent.to[0]).await { ", suppressed" } else { "" };
-        assert_eq!(account.latest(&sent.id).await.concat() + suppressed, *expected, "{patch}");
+        assert_eq!(account.latest(&sent.id).await, [shown], "{patch}");
+        assert_eq!(account.is_suppressed(&sent.to[0]).await, is_suppressed, "{patch}");
     }
     account.app.finish().await;
-}
-
-const SUPPRESSED: &str = "Bounced NoSuchAddress, suppressed";
-
-/// A reply that has a cause.
-const BANNED: &str = "550 5.7.606 Access denied, banned sending IP [192.0.2.1]";
-
-#[tokio::test]
-async fn a_gateway_may_classify_bounces_itself() {
-    let variants = [
-        (json!({"bounce_reason": "BLOCKED"}), "Bounced Blocked"),
-        (json!({"bounce_reason": "BLOCKED", "detail": BANNED}), "Bounced Blocked Ip"),
-        (json!({"bounce_reason": "CONTENT", "detail": BANNED}), "Bounced Content"),
-        (json!({"kind": "DELAYED", "detail": BANNED}), "Delayed Ip"),
-        (json!({"kind": "DELIVERED", "detail": BANNED}), "Delivered"),
-        (json!({"permanent": false}), "Bounced NoSuchAddress"),
-        (json!({"detail": null, "recipient": null, "permanent": true, "bounce_reason": "NO_SUCH_ADDRESS"}), SUPPRESSED),
-        (json!({"kind": "unsubscribed"}), "Unsubscribed"),
-    ];
-    check_variants(Kind::Http, &variants).await;
-}
-
-#[tokio::test]
-async fn drops_and_blocks_of_sendgrid_do_not_suppress() {
-    let variants = [
-        (json!({"event": "dropped", "reason": "Bounced Address"}), "Bounced Other"),
-        (json!({"type": "blocked", "bounce_classification": "Reputation"}), "Bounced Blocked"),
-        (json!({"event": "group_unsubscribe"}), "Unsubscribed"),
-        (json!({"type": "blocked", "reason": BANNED}), "Bounced Blocked Ip"),
-        (json!({"event": "deferred", "reason": null, "response": BANNED}), "Delayed Ip"),
-        (json!({"event": "dropped", "reason": BANNED}), "Bounced Other"),
-        (
-            json!({"type": "blocked", "reason": "554 5.7.9 Message not accepted for policy reasons"}),
-            "Bounced Blocked Authentication",
-        ),
-    ];
-    check_variants(Kind::Sendgrid, &variants).await;
-}
-
-#[tokio::test]
-async fn only_a_hard_bounce_of_mailjet_suppresses() {
-    let variants = [
-        // The first email is found by Mailjet's ID.
-        (json!({"CustomID": "of another program"}), SUPPRESSED),
-        (json!({"comment": null, "error": "user unknown"}), SUPPRESSED),
-        (json!({"event": "blocked", "hard_bounce": null, "comment": null, "error": "user unknown"}), "Bounced Other"),
-        (json!({"hard_bounce": false, "comment": null, "error": "quota exceeded"}), "Bounced MailboxFull"),
-        (json!({"hard_bounce": false, "comment": null, "error": "greylisted"}), "Delayed"),
-        (json!({"comment": BANNED, "error": "sender blocked"}), "Bounced Blocked Ip"),
-        (json!({"event": "unsub"}), "Unsubscribed"),
-    ];
-    check_variants(Kind::Mailjet, &variants).await;
 }
 
 /// When the provider last reported that the account is suspended, or an empty text.
@@ -125,8 +80,6 @@ async fn the_last_account_status_by_the_time_of_sendgrid_holds() {
     account.app.finish().await;
 }
 
-const OVER_QUOTA: &str = "Recipient List over Package Quota";
-
 /// The end of the provider's cooldown for its quota in seconds since 1970, or 0.
 async fn quota_cooldown_end(account: &Account) -> i64 {
     let query = "select coalesce(extract(epoch from max(resting_until))::bigint, 0) from provider_state
@@ -136,147 +89,30 @@ async fn quota_cooldown_end(account: &Account) -> i64 {
 
 #[tokio::test]
 async fn an_email_that_is_dropped_for_a_quota_bounces_and_starts_one_cooldown() {
-    let failed = json!({"type": "email.failed", "data": {"bounce": null, "failed": {"reason": "reached_daily_quota"}}});
-    for (kind, patch) in [
-        (Kind::Sendgrid, json!({"event": "dropped", "reason": OVER_QUOTA})),
-        (Kind::Resend, failed),
-        (Kind::Brevo, json!({"event": "error", "reason": "Not enough credits"})),
-    ] {
-        let mut account = Account::start_with(kind, |setup| setup.set("providers.mail.account_rest", "4m")).await;
-        let (earlier, sent) = (account.send(&["bob@example.net"]).await, account.send(&["anna@example.net"]).await);
-        let now = OffsetDateTime::now_utc().unix_timestamp();
-        let dropped_at = |sent: &Sent, at| [merge(account.event_at(sent, &sent.to[0], UNKNOWN_USER, at), &patch)];
-        account.report(&dropped_at(&earlier, now - 241)).await;
-        assert_eq!(quota_cooldown_end(&account).await, 0, "{kind:?}: an old event");
+    let patch = json!({"event": "dropped", "reason": "Recipient List over Package Quota"});
+    let mut account = Account::start_with(Kind::Sendgrid, |setup| setup.set("providers.mail.account_rest", "4m")).await;
+    let (earlier, sent) = (account.send(&["bob@example.net"]).await, account.send(&["anna@example.net"]).await);
+    let now = OffsetDateTime::now_utc().unix_timestamp();
+    let dropped_at = |sent: &Sent, at| [merge(account.event_at(sent, &sent.to[0], UNKNOWN_USER, at), &patch)];
+    account.report(&dropped_at(&earlier, now - 241)).await;
+    assert_eq!(quota_cooldown_end(&account).await, 0, "an old event");
 
-        let dropped = dropped_at(&sent, now);
-        for _ in 0..2 {
-            account.report(&dropped).await;
-            assert_eq!(quota_cooldown_end(&account).await, now + 240, "{kind:?}");
-        }
-        let costly_failures = "select count(*) from provider_traffic where is_failure_costly and provider = 'mail'";
-        assert_eq!(account.app.database.scalar::<i64>(costly_failures).await, 1, "{kind:?}: it is asked last");
-        assert_eq!(account.latest(&sent.id).await, ["Bounced Other Account"]);
-        assert!(!account.is_suppressed("anna@example.net").await);
-        assert_eq!(suspended_at(&account).await, "");
-
-        let cluster = &account.app.database.store.cluster;
-        cluster.set_provider_mode(&ProviderName::new("mail"), ProviderMode::On).await.unwrap().unwrap();
+    let dropped = dropped_at(&sent, now);
+    for _ in 0..2 {
         account.report(&dropped).await;
-        assert_eq!(quota_cooldown_end(&account).await, 0, "{kind:?}: an operator has ended it");
-        account.app.finish().await;
+        assert_eq!(quota_cooldown_end(&account).await, now + 240);
     }
-}
+    let costly_failures = "select count(*) from provider_traffic where is_failure_costly and provider = 'mail'";
+    assert_eq!(account.app.database.scalar::<i64>(costly_failures).await, 1, "it is asked last");
+    assert_eq!(account.latest(&sent.id).await, ["Bounced Other Account"]);
+    assert!(!account.is_suppressed("anna@example.net").await);
+    assert_eq!(suspended_at(&account).await, "");
 
-#[tokio::test]
-async fn a_quota_in_an_error_about_an_address_starts_no_cooldown() {
-    let mut account = Account::start(Kind::Brevo).await;
-    let sent = account.send(&["anna@example.net"]).await;
-    for reason in ["Invalid: \"my quota is\"@example.net", "Mailbox over quota", "Recipient over quota"] {
-        account
-            .report(&[merge(account.event(&sent, UNKNOWN_USER), &json!({"event": "error", "reason": reason}))])
-            .await;
-        assert_eq!(quota_cooldown_end(&account).await, 0, "{reason}");
-    }
+    let cluster = &account.app.database.store.cluster;
+    cluster.set_provider_mode(&ProviderName::new("mail"), ProviderMode::On).await.unwrap().unwrap();
+    account.report(&dropped).await;
+    assert_eq!(quota_cooldown_end(&account).await, 0, "an operator has ended it");
     account.app.finish().await;
-}
-
-#[tokio::test]
-async fn no_reply_of_a_receiver_suspends_the_account() {
-    let replies = [OVER_QUOTA, "reached_daily_quota", "550 5.7.501 Account suspended", "550 5.1.8 Bad outbound sender"];
-    for kind in [Kind::Sendgrid, Kind::Resend] {
-        let mut account = Account::start(kind).await;
-        for (index, reply) in replies.iter().enumerate() {
-            let sent = account.send(&[format!("reply-{index}@example.net")]).await;
-            let with_reply = json!({"reason": reply, "data": {"bounce": {"diagnosticCode": [reply]}}});
-            let bounce = merge(account.event(&sent, UNKNOWN_USER), &with_reply);
-            let without_email = json!({
-                "email": null, "postrider_id": null, "sg_message_id": null, "smtp-id": null,
-                "data": {"email_id": null, "to": [], "tags": null},
-            });
-            account.report(&[bounce.clone(), merge(bounce, &without_email)]).await;
-        }
-        assert_eq!(account.app.database.count("delivery_event").await, 8);
-        assert_eq!(quota_cooldown_end(&account).await, 0);
-        assert_eq!(suspended_at(&account).await, "");
-        account.app.finish().await;
-    }
-}
-
-#[tokio::test]
-async fn drops_and_expired_emails_of_mailgun_do_not_suppress() {
-    let variants = [
-        (json!({"reason": "suppress-bounce", "delivery-status": {"code": 605}}), "Bounced Other"),
-        (json!({"reason": "espblock", "delivery-status": {"message": BANNED}}), "Bounced Blocked Ip"),
-        (json!({"reason": "espblock", "delivery-status": {"message": "Refused"}}), "Bounced Blocked"),
-        (json!({"reason": "suppress-bounce", "delivery-status": {"message": BANNED}}), "Bounced Other"),
-        (json!({"reason": "old"}), "Bounced NoSuchAddress"),
-        (json!({"reason": "generic", "delivery-status": {"code": "5.1.1", "message": ""}}), SUPPRESSED),
-        (json!({"event": "unsubscribed", "delivery-status": null}), "Unsubscribed"),
-        (json!({"event": "accepted", "user-variables": []}), ""),
-    ];
-    check_variants(Kind::Mailgun, &variants).await;
-}
-
-#[tokio::test]
-async fn not_every_bounce_or_subscription_change_of_postmark_is_one() {
-    let change = |reason: &str| json!({"RecordType": "SubscriptionChange", "Origin": "Recipient", "SuppressSending": true, "SuppressionReason": reason});
-    let variants = [
-        (json!({"Type": "AutoResponder"}), ""),
-        (json!({"Type": "SpamNotification"}), "Bounced Content"),
-        (json!({"Type": "Transient", "Details": "smtp; 554 4.4.7 Message expired"}), "Bounced Other"),
-        (json!({"Type": "Transient", "Details": "smtp;554 5.4.14 Hop count exceeded"}), "Bounced Other"),
-        (json!({"Type": "Transient", "Details": "smtp;451 4.3.0 Try again later"}), "Delayed"),
-        (json!({"Type": "Blocked", "Details": BANNED}), "Bounced Blocked Ip"),
-        (json!({"Type": "SpamNotification", "Details": BANNED}), "Bounced Blocked Ip"),
-        (json!({"Type": "SpamNotification", "Details": "550 [192.0.2.1] Message is spam"}), "Bounced Content"),
-        (json!({"Type": "VirusNotification", "Details": BANNED}), "Bounced Blocked"),
-        (json!({"Type": "DMARCPolicy", "Details": ""}), "Bounced Blocked Authentication"),
-        (json!({"Details": ""}), SUPPRESSED),
-        (change("ManualSuppression"), "Unsubscribed"),
-        (change("HardBounce"), ""),
-    ];
-    check_variants(Kind::Postmark, &variants).await;
-}
-
-#[tokio::test]
-async fn addresses_that_brevo_blocks_are_not_suppressed() {
-    let variants = [
-        (json!({"event": "blocked"}), "Bounced Other"),
-        (json!({"event": "blocked", "reason": BANNED}), "Bounced Other"),
-        (json!({"event": "soft_bounce", "reason": BANNED}), "Bounced Blocked Ip"),
-        (json!({"event": "error", "reason": "The sender you used is not valid"}), "Bounced Other Account"),
-        (json!({"event": "error", "reason": "No template for account@example.net"}), "Bounced Other"),
-        (json!({"event": "soft_bounce"}), "Bounced NoSuchAddress"),
-        (json!({"event": "unsubscribed"}), "Unsubscribed"),
-    ];
-    check_variants(Kind::Brevo, &variants).await;
-}
-
-#[tokio::test]
-async fn brevo_has_two_names_for_a_complaint() {
-    let variants = ["spam", "complaint"].map(|name| (json!({"event": name}), "Complained, suppressed"));
-    check_variants(Kind::Brevo, &variants).await;
-}
-
-#[tokio::test]
-async fn without_a_reply_the_category_of_resend_counts() {
-    let bounce = |sub_type: &str| json!({"data": {"bounce": {"subType": sub_type, "diagnosticCode": null}}});
-    let failed = |reason: &str| json!({"type": "email.failed", "data": {"bounce": null, "failed": {"reason": reason}}});
-    let variants = [
-        (failed("invalid_recipient"), "Bounced Other"),
-        (json!({"data": {"bounce": {"diagnosticCode": [BANNED]}}}), "Bounced Blocked Ip"),
-        (bounce("General"), SUPPRESSED),
-        (bounce("Suppressed"), "Bounced Other"),
-        (bounce("MailboxFull"), "Bounced MailboxFull"),
-        (json!({"data": {"bounce": {"type": "Transient", "diagnosticCode": null}}}), "Bounced Other"),
-        // An automatic reply.
-        (json!({"data": {"bounce": {"type": "Transient", "diagnosticCode": [null]}}}), ""),
-        (json!({"data": {"to": ["Anna Berg <ADDRESS@>"]}}), SUPPRESSED),
-        // No email can follow this one, which starts a cooldown.
-        (failed("reached_daily_quota"), "Bounced Other Account"),
-    ];
-    check_variants(Kind::Resend, &variants).await;
 }
 
 #[tokio::test]
@@ -312,16 +148,6 @@ async fn a_late_bounce_at_sendgrid_finds_its_message_only_by_our_message_id_head
 }
 
 #[tokio::test]
-async fn an_automatic_reply_that_ses_reports_as_a_bounce_is_ignored() {
-    let transient = |recipient: Value| json!({"bounce": {"bounceType": "Transient", "bouncedRecipients": [recipient]}});
-    let variants = [
-        (transient(json!({"emailAddress": "ADDRESS@"})), ""),
-        (transient(json!({"emailAddress": "ADDRESS@", "action": "failed", "status": "4.4.7"})), "Bounced Other"),
-    ];
-    check_variants(Kind::Ses, &variants).await;
-}
-
-#[tokio::test]
 async fn the_end_of_an_sns_subscription_is_logged_as_a_warning() {
     let account = Account::start(Kind::Ses).await;
     let process = Process::start(&account.app.database, &account.setup).await;
@@ -336,32 +162,6 @@ async fn the_end_of_an_sns_subscription_is_logged_as_a_warning() {
     until("the warning is logged", || async { process.log().lines().any(is_warning) }).await;
     drop(process);
     account.app.finish().await;
-}
-
-#[tokio::test]
-async fn not_every_bounce_or_complaint_of_ses_is_one() {
-    let complaint = |field: &str, value: &str| {
-        let details = json!({"complainedRecipients": [{"emailAddress": "ADDRESS@"}], field: value});
-        json!({"eventType": "Complaint", "bounce": null, "complaint": details})
-    };
-    let delay = |delay_type: &str, reply: &str| {
-        let recipients = json!([{"emailAddress": "ADDRESS@", "diagnosticCode": reply}]);
-        let details = json!({"delayType": delay_type, "delayedRecipients": recipients});
-        json!({"eventType": "DeliveryDelay", "bounce": null, "deliveryDelay": details})
-    };
-    let variants = [
-        (delay("General", BANNED), "Delayed Ip"),
-        (delay("IPFailure", ""), "Delayed Ip"),
-        (delay("InternalFailure", ""), "Delayed Account"),
-        (delay("SpamDetected", BANNED), "Delayed"),
-        (json!({"eventType": null, "notificationType": "Bounce"}), SUPPRESSED),
-        (json!({"bounce": {"bounceSubType": "OnAccountSuppressionList"}}), "Bounced Other"),
-        (json!({"bounce": {"bouncedRecipients": [{"emailAddress": "ADDRESS@", "action": "delayed"}]}}), "Delayed"),
-        (json!({"eventType": "Reject", "bounce": null, "reject": {"reason": "Bad content"}}), "Bounced Content"),
-        (complaint("complaintFeedbackType", "not-spam"), ""),
-        (complaint("complaintSubType", "OnAccountSuppressionList"), "Bounced Other"),
-    ];
-    check_variants(Kind::Ses, &variants).await;
 }
 
 #[tokio::test]
