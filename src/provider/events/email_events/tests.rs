@@ -184,6 +184,23 @@ fn a_bounce_has_the_cause_of_its_reply_unless_the_email_was_forwarded() {
 }
 
 #[test]
+fn a_limit_of_microsoft_365_is_a_bounce_because_of_the_account() {
+    let refusals = [
+        ("5.1.8", "Access denied, bad outbound sender AS(42004)"),
+        ("5.1.90", "Your message can't be sent because you've reached your daily limit for message recipients."),
+        ("5.7.233", "Your tenant has exceeded its daily limit for sending email to external recipients."),
+        ("5.7.750", "Service unavailable. Client blocked from sending from unregistered domains."),
+    ];
+    for (code, text) in refusals {
+        let reply = format!("550 {code} {text}");
+        let text = format!("Delivery has failed:\n\nanna@example.org\nRemote server returned '{reply}'\n");
+        let email = report(&text, &status("anna", code, &reply));
+        assert_eq!(summary(&email), "anna: Blocked", "{code}");
+        assert_eq!(read(email.as_bytes())[0].cause, Some(EventCause::Account), "{code}");
+    }
+}
+
+#[test]
 fn bounces_in_free_text_are_read_in_the_forms_of_many_servers() {
     check(BOUNCE_TEXTS.iter().map(|&(bounce_text, expected)| (in_free_text(bounce_text), expected)));
 }

@@ -90,19 +90,12 @@ fn exchange_report(sent: &Sent, status: &str, text: &str) -> String {
 #[tokio::test]
 async fn a_limit_of_microsoft_365_is_a_bounce_because_of_the_account() {
     let mut account = Account::start(Kind::Smtp).await;
-    let refusals = [
-        ("5.1.8", "Access denied, bad outbound sender AS(42004)"),
-        ("5.1.90", "Your message can't be sent because you've reached your daily limit for message recipients."),
-        ("5.7.233", "Your tenant has exceeded its daily limit for sending email to external recipients."),
-        ("5.7.750", "Service unavailable. Client blocked from sending from unregistered domains."),
-    ];
-    for (status, text) in refusals {
-        let sent = account.send(&[format!("tenant-{status}@example.net")]).await;
-        pipe(&account, SECRET, &[], exchange_report(&sent, status, text).as_bytes()).await.expect_success();
-        assert_eq!(account.latest(&sent.id).await, ["Bounced Blocked Account"], "{status}");
-    }
+    let sent = account.send(&["tenant@example.net"]).await;
+    let bounce = exchange_report(&sent, "5.1.8", "Access denied, bad outbound sender AS(42004)");
+    pipe(&account, SECRET, &[], bounce.as_bytes()).await.expect_success();
+    assert_eq!(account.latest(&sent.id).await, ["Bounced Blocked Account"]);
     assert_eq!(account.app.database.count("suppression").await, 0);
-    // Any receiver could have written these emails.
+    // Any receiver could have written this email.
     assert_eq!(suspended_at(&account).await, "");
     account.app.finish().await;
 }
@@ -180,7 +173,7 @@ async fn a_bounce_in_free_text_and_a_complaint_of_outlook_find_their_message_and
         let sent = account.send(&[format!("free-{index}@example.net")]).await;
         let email = email.replace("RECIPIENT", &sent.to[0]).replace("<ID@", &format!("<{}@", sent.id));
         let email = email.replace("RETURN_PATH", sent.custom.as_str().unwrap());
-        pipe(&account, SECRET, &[], email.as_bytes()).await.expect_success();
+        account.report(&[email.into()]).await;
         assert_eq!(account.latest(&sent.id).await, [if index < 3 { "Bounced NoSuchAddress" } else { "Complained" }]);
         assert!(account.is_suppressed(&sent.to[0]).await, "{index}");
     }
