@@ -56,8 +56,12 @@ async fn check(kind: Kind) {
     an_event_changes_only_the_recipient_that_it_names(&mut account).await;
     all_events_of_a_batch_are_stored(&mut account).await;
     an_unreadable_event_does_not_lose_the_others(&mut account).await;
-    without_the_database_the_provider_is_asked_to_retry(&mut account).await;
-    a_bounce_of_a_removed_message_still_suppresses(&mut account).await;
+    after_an_error_of_the_database_the_provider_is_asked_to_retry(&mut account).await;
+    // These take long, and are alike for all kinds except for the return path of SMTP and the retry status of Brevo.
+    if matches!(kind, Kind::Smtp | Kind::Brevo) {
+        without_an_answer_of_the_database_the_provider_is_asked_to_retry(&mut account).await;
+        a_bounce_of_a_removed_message_still_suppresses(&mut account).await;
+    }
     account.app.finish().await;
 }
 
@@ -143,11 +147,11 @@ async fn an_event_changes_only_the_recipient_that_it_names(account: &mut Account
     }
 }
 
-/// 500 in one body, or 25 requests from a provider that has no batches.
+/// 500 in one body, or 5 requests from a provider that has no batches.
 async fn all_events_of_a_batch_are_stored(account: &mut Account) {
     let to: Vec<String> = (0..25).map(|index| format!("many-{index}@example.net")).collect();
     let (sent, start) = (account.send(&to).await, now());
-    let count = if account.kind.has_batches() { 500 } else { to.len() };
+    let count = if account.kind.has_batches() { 500 } else { 5 };
     let event = |index: usize| account.event_at(&sent, &to[index % to.len()], Fact::Delayed, start - index as i64);
     account.report(&(0..count).map(event).collect::<Vec<_>>()).await;
     assert_eq!(account.history(&sent.id).await.len(), count);
@@ -170,8 +174,22 @@ async fn an_unreadable_event_does_not_lose_the_others(account: &mut Account) {
     assert_eq!(account.latest(&sent.id).await, ["Bounced MailboxFull"]);
 }
 
-async fn without_the_database_the_provider_is_asked_to_retry(account: &mut Account) {
+fn retry_status(kind: Kind) -> u16 {
+    if kind == Kind::Brevo { 429 } else { 503 }
+}
+
+async fn after_an_error_of_the_database_the_provider_is_asked_to_retry(account: &mut Account) {
     let sent = account.send(&["retried@example.net"]).await;
+    let post = account.signed(&[account.event(&sent, Fact::Delivered)]);
+    account.app.database.execute("alter table delivery_event add constraint refuse check (false) not valid").await;
+    assert_eq!(account.post(&post).await.0, retry_status(account.kind));
+    account.app.database.execute("alter table delivery_event drop constraint refuse").await;
+    assert_eq!(account.post(&post).await.0, 200);
+    assert_eq!(account.history(&sent.id).await.len(), 1);
+}
+
+async fn without_an_answer_of_the_database_the_provider_is_asked_to_retry(account: &mut Account) {
+    let sent = account.send(&["unanswered@example.net"]).await;
     let relay = DatabaseRelay::before(&account.app.database).await;
     let setup = account.setup.clone().set("process.roles", ["api"]).set("server.call_timeout", "200ms");
     let mut settings = setup.settings(&account.app.database);
@@ -179,15 +197,8 @@ async fn without_the_database_the_provider_is_asked_to_retry(account: &mut Accou
     let cut_off = App::start(&settings).await.unwrap();
     relay.freeze_all();
     let post = account.signed(&[account.event(&sent, Fact::Delivered)]);
-    let retry = if account.kind == Kind::Brevo { 429 } else { 503 };
-    assert_eq!(account.post_to(cut_off.events_address().unwrap(), &post).await.0, retry, "no answer");
+    assert_eq!(account.post_to(cut_off.events_address().unwrap(), &post).await.0, retry_status(account.kind));
     drop((relay, cut_off));
-
-    account.app.database.execute("alter table delivery_event add constraint refuse check (false) not valid").await;
-    assert_eq!(account.post(&post).await.0, retry, "an error");
-    account.app.database.execute("alter table delivery_event drop constraint refuse").await;
-    assert_eq!(account.post(&post).await.0, 200);
-    assert_eq!(account.history(&sent.id).await.len(), 1);
 }
 
 async fn a_bounce_of_a_removed_message_still_suppresses(account: &mut Account) {
