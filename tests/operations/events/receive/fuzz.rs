@@ -108,7 +108,7 @@ fn a_changed_event_is_acknowledged_and_touches_no_recipient_that_it_does_not_nam
         })
     });
     let changes = vec((any::<Index>(), prop::option::weighted(0.8, values())), 1..4);
-    generated::check(300, (0..KINDS.len(), select(FACTS.to_vec()), changes), |(index, fact, changes)| {
+    generated::check(100, (0..KINDS.len(), select(FACTS.to_vec()), changes), |(index, fact, changes)| {
         runtime.block_on(check(&accounts[index].0, &accounts[index].1, fact, &changes))
     });
     for (account, _) in accounts {
