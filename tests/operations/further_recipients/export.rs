@@ -1,6 +1,9 @@
 //! Lists as CSV, by command and in the console.
 
+use std::time::{Duration, SystemTime};
+
 use postrider_operations::{list::LONG_PAGE_SIZE, operator::INCOMPLETE_EXPORT};
+use postrider_proto::v1::SendEmailRequest;
 use postrider_test_support::caller::until;
 use reqwest::Method;
 use rustix::process::{Pid, Signal, kill_process};
@@ -109,8 +112,12 @@ async fn an_export_has_all_pages_or_says_that_it_is_incomplete() {
     let shop = shop().await;
     let oldest = shop.app.send(invoice(0, Further::Bcc)).await;
     shop.wait_until_idle().await;
-    shop.app.send_all((1..LONG_PAGE_SIZE + 10).map(|number| invoice(number, Further::Bcc))).await;
-    shop.wait_until_idle().await;
+    // The others only fill the pages, so they need not be sent.
+    let send_at = Some((SystemTime::now() + Duration::from_hours(24)).into());
+    let scheduled = |number| SendEmailRequest { send_at, ..invoice(number, Further::Bcc) };
+    for batch in Vec::from_iter((1..LONG_PAGE_SIZE + 10).map(scheduled)).chunks(100) {
+        assert!(shop.app.send_batch(batch.to_vec()).await.iter().all(Result::is_ok));
+    }
     let csv = shop.run("list --output csv").await.out;
     assert_eq!(csv.lines().count(), 1 + 2 * (LONG_PAGE_SIZE + 10));
     assert_eq!(download(&shop, "export").await, (csv, true));

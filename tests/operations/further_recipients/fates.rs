@@ -52,29 +52,40 @@ fn result_of(fate: Fate) -> (&'static str, &'static str) {
 async fn every_view_shows_the_same_result_alone_and_with_a_bcc() {
     for further in [Further::Nobody, Further::Bcc] {
         let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup.set("retry.pause", "30m"))).await;
-        for (number, (fate, reason, with_bcc)) in CASES.into_iter().enumerate() {
-            let id = Box::pin(bring_about(&shop, number, further, fate)).await;
+        let mut ids = Vec::new();
+        for (number, (fate, ..)) in CASES.into_iter().enumerate() {
+            ids.push(Box::pin(bring_about(&shop, number, further, fate)).await);
+        }
+        let mut tabs = Vec::new();
+        for name in ["Not arrived", "Unknown", "Pending", "Sent", "Delivered"] {
+            tabs.push((name, tab(&shop, name).await));
+        }
+        let whole_table = shop.run("list").await.out;
+        let whole_json = shop.run("list --output json").await.out;
+        let whole_csv = shop.run("list --output csv").await.out.replace('"', "");
+
+        for (number, ((fate, reason, with_bcc), id)) in CASES.into_iter().zip(ids).enumerate() {
             let of_email = if further == Further::Bcc { with_bcc } else { fate };
             let run = format!("{fate:?}, {further:?}");
             let to = customer(number);
             let (result, last_event) = result_of(fate);
 
-            assert_eq!(shop.badge("messages").await, label(result), "{run}");
+            assert_eq!(shop.badge(&format!("messages?tag=case{number}")).await, label(result), "{run}");
             assert_eq!(shop.badge(&format!("message?id={id}")).await, label(result), "{run}");
             assert_eq!(shop.badge(&format!("address?address={to}")).await, label(result), "{run}");
             assert_eq!(shop.last_event(&id).await, last_event, "{run}");
-            for name in ["Not arrived", "Unknown", "Pending", "Sent", "Delivered"] {
-                let is_listed = label(result) == name && fate != Fate::Canceled;
-                assert_eq!(tab(&shop, name).await.contains(&to), is_listed, "{run}, {name}");
+            for (name, text) in &tabs {
+                let is_listed = label(result) == *name && fate != Fate::Canceled;
+                assert_eq!(text.contains(&to), is_listed, "{run}, {name}");
             }
             let row = shop.console.get(&format!("messages?tag=case{number}")).await.text().to_lowercase();
             assert!(row.contains(&to) && row.contains(reason), "{run}: {row}");
 
-            let list = format!("list --tag case{number}");
-            let table = shop.run(&list).await.out;
+            let lines_of = |text: &str| Vec::from_iter(text.lines().filter(|line| line.contains(&id))).join("\n");
+            let table = lines_of(&whole_table);
             assert!(table.contains(&format!("{id}  {result} ")), "{run}: {table}");
             assert!(table.contains(&to) && table.contains(reason), "{run}: {table}");
-            let listed: Value = serde_json::from_str(&shop.run(&format!("{list} --output json")).await.out).unwrap();
+            let listed: Value = serde_json::from_str(&lines_of(&whole_json)).unwrap();
             let provider = (fate != Fate::NotYetSent).then_some("first");
             let expected = json!({
                 "address": to, "role": "TO", "fate": fate.as_str(), "reason": (!reason.is_empty()).then_some(reason),
@@ -87,7 +98,7 @@ async fn every_view_shows_the_same_result_alone_and_with_a_bcc() {
             );
             assert_eq!(shop.app.status(&id).await.fate, of_email.as_str(), "{run}");
 
-            let csv = shop.run(&format!("{list} --output csv")).await.out.replace('"', "");
+            let csv = lines_of(&whole_csv);
             let cells = format!(
                 "{to},TO,Invoice,,invoice of {to},{},{reason},{},{id},,{result},case{number},0,,",
                 fate.as_str(),

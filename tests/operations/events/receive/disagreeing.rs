@@ -2,7 +2,7 @@
 
 use postrider_proto::v1::{
     EmailResult::{self, Delivered, NotArrived, Unknown},
-    ListMessagesRequest, MessageFilter,
+    EraseMessagesRequest, ListMessagesRequest, MessageFilter,
     operator_service_client::OperatorServiceClient,
 };
 use postrider_test_support::{
@@ -11,7 +11,6 @@ use postrider_test_support::{
         now,
     },
     process::Process,
-    program::{postrider, run},
 };
 use serde_json::{Value, json};
 
@@ -48,9 +47,9 @@ async fn check_rows(kind: Kind, rows: &[Row]) {
             let list = OperatorServiceClient::new(account.app.channel()).list_messages(request).await.unwrap();
             assert!(list.get_ref().messages[0].delivery().as_str_name().ends_with(latest));
             let before = process.status(&sent.id).await.result();
-            let mut erase = postrider(["erase", address.as_str()]);
-            erase.env("POSTRIDER_ADDRESS", process.url());
-            run(erase).await.expect_success();
+            let erasure = EraseMessagesRequest { address: address.clone(), ..Default::default() };
+            OperatorServiceClient::new(process.channel()).erase_messages(erasure).await.unwrap();
+            assert_ne!(process.status(&sent.id).await.recipients[0].address, address);
             let after = process.status(&sent.id).await.result();
             if [before, after] != [*expected; 2] {
                 wrong.push(format!("row {index}: {before:?}, and {after:?} after an erasure"));
