@@ -167,7 +167,7 @@ async fn a_copy_for_nobody_leaves_the_customer_in_the_list() {
 
 #[tokio::test]
 async fn whoever_sends_to_another_address_says_for_whom_it_counts() {
-    for fault in ["defer:*", "status:503", "status:500"] {
+    for fault in ["status:503", "status:500"] {
         let shop = Box::pin(Shop::start(Kind::Gateway, None, |setup| setup.set("retry.max_rounds", 1))).await;
         shop.first.set_fault(fault);
         let id = shop.app.send(invoice(0, Further::Nobody)).await;

@@ -1,5 +1,5 @@
 //! An invoice that ends unsent after a 500 may have been sent, however it ends. All displays agree about that. After a
-//! 503 or a relay's 4xx, it has not arrived.
+//! 503 or a relay's 4xx, it has not arrived. The table in `status/result/tests.rs` has each end after each reply.
 
 use postrider_proto::v1::{EmailResult, Status, StatusEventKind, StreamEventsRequest};
 
@@ -18,8 +18,6 @@ enum End {
 }
 
 impl End {
-    const ALL: [End; 4] = [End::Canceled, End::Expired, End::GivenUp, End::CanceledAfterFailure];
-
     fn status(self) -> Status {
         match self {
             End::Canceled | End::CanceledAfterFailure => Status::Canceled,
@@ -114,7 +112,9 @@ async fn assert_is_shown_as_unknown(shop: &Shop, id: &str) {
     shop.console.get(&format!("resend?id={id}")).await.assert(200, &format!("may arrive twice: {}", customer(0)));
 }
 
-async fn assert_is_unknown_after_a_500(end: End) {
+#[tokio::test]
+async fn an_invoice_that_has_failed_after_a_500_stays_unknown_when_it_is_canceled() {
+    let end = End::CanceledAfterFailure;
     let shop = shop(Kind::Gateway).await;
     // A later, clear refusal does not remove the doubt.
     let id = waiting_after(&shop, &["status:500", "status:503"]).await;
@@ -136,26 +136,6 @@ async fn assert_is_unknown_after_a_500(end: End) {
     shop.report_delivery(&id, "first", &customer(0)).await;
     assert_eq!(shop.app.status(&id).await.result(), EmailResult::Delivered);
     shop.app.finish().await;
-}
-
-#[tokio::test]
-async fn an_invoice_that_is_canceled_while_it_waits_after_a_500_is_unknown() {
-    assert_is_unknown_after_a_500(End::Canceled).await;
-}
-
-#[tokio::test]
-async fn an_invoice_that_expires_after_a_500_is_unknown() {
-    assert_is_unknown_after_a_500(End::Expired).await;
-}
-
-#[tokio::test]
-async fn an_invoice_that_is_given_up_after_a_500_is_unknown() {
-    assert_is_unknown_after_a_500(End::GivenUp).await;
-}
-
-#[tokio::test]
-async fn an_invoice_that_has_failed_after_a_500_stays_unknown_when_it_is_canceled() {
-    assert_is_unknown_after_a_500(End::CanceledAfterFailure).await;
 }
 
 #[tokio::test]
@@ -202,8 +182,8 @@ async fn the_status_event_after_a_500_does_not_say_that_the_invoice_has_not_arri
     shop.app.finish().await;
 }
 
-async fn assert_has_not_arrived_after(kind: Kind, fault: &str) {
-    for end in End::ALL {
+async fn assert_has_not_arrived_after(kind: Kind, fault: &str, ends: &[End]) {
+    for &end in ends {
         let shop = shop(kind).await;
         let id = waiting_after(&shop, &[fault]).await;
         bring_about(&shop, &id, end, "1 would be canceled\n").await;
@@ -230,22 +210,11 @@ async fn assert_has_not_arrived_after(kind: Kind, fault: &str) {
 
 #[tokio::test]
 async fn an_invoice_that_ends_after_a_503_has_not_arrived() {
-    assert_has_not_arrived_after(Kind::Gateway, "status:503").await;
+    assert_has_not_arrived_after(Kind::Gateway, "status:503", &[End::Canceled, End::GivenUp]).await;
 }
 
 #[tokio::test]
 async fn an_invoice_that_ends_after_a_4xx_for_the_final_dot_has_not_arrived() {
-    assert_has_not_arrived_after(Kind::SandboxRelay, "status:dot:451 4.3.0 Error: queue file write error").await;
-}
-
-#[tokio::test]
-async fn after_a_500_only_the_rejection_of_its_address_shows_that_an_invoice_has_not_arrived() {
-    for (fault, result) in [("status:413", EmailResult::Unknown), ("reject:*", EmailResult::NotArrived)] {
-        let shop = shop(Kind::Gateway).await;
-        let id = waiting_after(&shop, &["status:500", fault]).await;
-        let status = shop.app.status(&id).await;
-        assert_eq!((status.status(), status.result()), (Status::FailedNotRetryable, result), "{fault}");
-        assert_eq!(is_listed_as_not_arrived(&shop, &id).await, result == EmailResult::NotArrived, "{fault}");
-        shop.app.finish().await;
-    }
+    let fault = "status:dot:451 4.3.0 Error: queue file write error";
+    assert_has_not_arrived_after(Kind::SandboxRelay, fault, &[End::Expired]).await;
 }

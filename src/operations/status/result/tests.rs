@@ -73,6 +73,28 @@ fn the_one_reason_says_what_has_ended_or_holds_the_email() {
     }
 }
 
+#[test]
+fn an_email_that_ends_after_a_server_error_is_unknown_unless_its_address_is_rejected() {
+    let mut rows = vec![(FailedNotRetryable, "500 refused", Unknown), (FailedNotRetryable, "500 rejected", NotArrived)];
+    for status in [Canceled, Expired, FailedRetriesExhausted] {
+        rows.extend([(status, "500", Unknown), (status, "500 unavailable", Unknown)]);
+        rows.extend(["unavailable", "451", "deferred"].map(|attempts| (status, attempts, NotArrived)));
+    }
+    for (status, attempts, expected) in rows {
+        let events = attempts.split(' ').flat_map(|word| message(status, word).events).collect();
+        let mut ended = MessageStatus { events, ..message(status, "untried") };
+        let decided = decide(&ended, |_| Vec::new());
+        let names_doubt = decided.reason.contains("server error, so it may have been sent");
+        assert_eq!((decided.result, names_doubt), (expected, expected == Unknown), "{status:?} after {attempts}");
+        let of_fate = recipient_fates(&ended)[0].reason;
+        let denies_doubt = of_fate.contains("before it was sent") || of_fate.contains("before it could be sent");
+        assert!(!(names_doubt && denies_doubt), "{status:?} after {attempts}: {of_fate}");
+
+        ended.delivery_events = message(SuccessSent, "DELIVERED").delivery_events;
+        assert_eq!(result_of(&ended), Delivered, "{status:?} after {attempts}");
+    }
+}
+
 /// Reads copies such as `ada:SENT bob!:NOT_ARRIVED`. The mark `!` says that the copy corrects the address.
 fn copies(words: &str) -> Vec<LaterCopy> {
     let copies = words.split(' ').map(|word| {

@@ -37,6 +37,8 @@ fn attempt(word: &str, recipient: RecipientIndex) -> Option<HistoryEntry> {
         "refused" => (OutcomeClass::MessageRejected, "554", "554 looks like spam"),
         "deferred" => (OutcomeClass::Deferred, "451", "try later"),
         "unavailable" => (OutcomeClass::Unavailable, "503", ""),
+        "500" => (OutcomeClass::Unavailable, "500", ""),
+        "451" => (OutcomeClass::Unavailable, "451", "queue file write error"),
         "misconfigured" => (OutcomeClass::Misconfigured, "403", "sender not verified"),
         "declined" => (OutcomeClass::Declined, "552", "too large"),
         "unknown" => (OutcomeClass::OutcomeUnknown, "timeout", ""),
@@ -146,6 +148,8 @@ fn the_sentence_says_what_became_of_a_message_and_has_nothing_personal_for_a_mon
             "sent unknown",
             "Results for 2 recipients: 1 sent without a report, 1 possibly sent (bob@example.org).",
         ),
+        (Canceled, "500", "Canceled after a server error, so it may have been sent."),
+        (Expired, "500", "Expired after a server error, so it may have been sent."),
         (Expired, "untried", "Expired before it could be sent."),
     ] {
         let message = message(status, words);
