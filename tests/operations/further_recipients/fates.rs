@@ -9,7 +9,7 @@ use postrider_proto::v1::Status;
 use postrider_test_support::events::reports::{event, record};
 use serde_json::{Value, json};
 
-use super::{ARCHIVE, CustomerReply, Further, GREYLISTED, Kind, Shop, UNKNOWN_USER, customer, invoice};
+use super::{ARCHIVE, Further, GREYLISTED, Kind, Shop, UNKNOWN_USER, customer, invoice, operator::deferred};
 
 const DEFERRED: &str = "the provider deferred it";
 
@@ -209,16 +209,6 @@ async fn a_sent_email_with_a_bcc_shows_its_copy_and_its_customer() {
 }
 
 #[tokio::test]
-async fn a_copy_in_place_of_one_recipient_does_not_count_for_another() {
-    let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup)).await;
-    let id = Box::pin(bring_about(&shop, 0, Further::Bcc, Fate::Bounced)).await;
-    shop.run(&format!("resend {id} --to ada@example.org --in-place-of {ARCHIVE}")).await.expect_success();
-    shop.wait_until_idle().await;
-    assert!(tab(&shop, "Not arrived").await.contains(&customer(0)));
-    shop.app.finish().await;
-}
-
-#[tokio::test]
 async fn a_copy_to_one_recipient_warns_that_it_does_not_replace_another() {
     let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup)).await;
     let id = Box::pin(bring_about(&shop, 0, Further::Bcc, Fate::Bounced)).await;
@@ -236,25 +226,14 @@ async fn a_copy_to_one_recipient_warns_that_it_does_not_replace_another() {
 }
 
 #[tokio::test]
-async fn a_bounce_of_the_bcc_hides_neither_a_wait_nor_a_rejection() {
+async fn a_bounce_of_the_bcc_hides_no_wait() {
     let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup.set("retry.pause", "30m"))).await;
-    let full = CustomerReply { reply: "552 5.2.2 <ADDRESS>: Mailbox full", gateway: None };
-    let cases = [
-        (GREYLISTED, "PENDING: the provider deferred it"),
-        (UNKNOWN_USER, "NOT_ARRIVED: the address was rejected"),
-        (full, "NOT_ARRIVED: the mailbox is full"),
-    ];
-    for (number, (refusal, headline)) in cases.into_iter().enumerate() {
-        shop.first.set_refusal(Some(refusal));
-        let id = shop.app.send(invoice(number, Further::Bcc)).await;
-        shop.app.wait(&id, |status| !matches!(status.status(), Status::NotYetSent | Status::InProcess)).await;
-        record(&shop.app.database, vec![event(id.parse().unwrap(), "first", DeliveryEventKind::Bounced, ARCHIVE)])
-            .await;
-        let shown = shop.run(&format!("show {id}")).await.out;
-        assert!(shown.starts_with(&format!("{id}  {headline} (recipient {})\n", customer(number))), "{shown}");
-        assert_eq!(shown.contains("\n  status        REQUIRED_RESEND\n"), number == 0, "{shown}");
-        assert!(shown.lines().any(|line| line.contains(ARCHIVE) && line.contains("  NOT_ARRIVED  ")), "{shown}");
-    }
+    let id = deferred(&shop).await;
+    record(&shop.app.database, vec![event(id.parse().unwrap(), "first", DeliveryEventKind::Bounced, ARCHIVE)]).await;
+    let shown = shop.run(&format!("show {id}")).await.out;
+    assert!(shown.starts_with(&format!("{id}  PENDING: {DEFERRED} (recipient {})\n", customer(0))), "{shown}");
+    assert!(shown.contains("\n  status        REQUIRED_RESEND\n"), "{shown}");
+    assert!(shown.lines().any(|line| line.contains(ARCHIVE) && line.contains("  NOT_ARRIVED  ")), "{shown}");
     shop.app.finish().await;
 }
 

@@ -205,23 +205,6 @@ async fn canceling_the_failed_copy_of_a_copy_keeps_a_bulk_resend_from_sending_th
 }
 
 #[tokio::test]
-async fn an_email_that_may_have_been_sent_is_listed_as_unknown_and_gets_no_copy() {
-    for further in [Further::Nobody, Further::Bcc] {
-        let shop = shop().await;
-        let id = refused_invoice(&shop, further).await;
-        let earlier_attempt = "
-            insert into event (message_id, ordinal, at, kind, round, class, scope, duration_us, provider, code, detail)
-            select message_id, 0, at, kind, round, 'OUTCOME_UNKNOWN', scope, duration_us, provider, code, detail
-            from event where class is not null order by ordinal limit 1";
-        shop.app.database.execute(earlier_attempt).await;
-        assert_listed(&shop, NOT_ARRIVED, &[]).await;
-        assert_listed(&shop, "--result unknown", &[&id]).await;
-        assert_eq!(shop.run(RESEND).await.out, "0 will be sent again\n");
-        shop.app.finish().await;
-    }
-}
-
-#[tokio::test]
 async fn a_failed_sensitive_email_has_a_step() {
     let shop = shop().await;
     shop.suppress(&customer(0)).await;

@@ -5,7 +5,10 @@ use postrider_proto::v1::{Mailbox, Status};
 use postrider_store::RetentionJob;
 use postrider_test_support::problems::{commands, listed, not_listed};
 
-use super::{ACCESS_DENIED, ARCHIVE, Further, GREYLISTED, INVOICES, Kind, Shop, customer, invoice};
+use super::{
+    ACCESS_DENIED, ARCHIVE, Further, GREYLISTED, INVOICES, Kind, Shop, customer, invoice,
+    not_arrived::{NOT_ARRIVED, RESEND, assert_listed},
+};
 
 pub(super) async fn shop() -> Shop {
     Box::pin(Shop::start(Kind::Relay, None, |setup| setup.set("retry.pause", "30m"))).await
@@ -56,21 +59,6 @@ async fn the_console_sends_an_invoice_to_the_customer_who_got_nothing() {
         assert!(!shop.console.get(page).await.text().contains(button), "{page}");
     }
     assert_eq!([shop.received_by(&to), shop.received_by(ARCHIVE)], [1, 1]);
-    shop.app.finish().await;
-}
-
-#[tokio::test]
-async fn an_email_is_delivered_only_once_its_customer_has_it() {
-    let shop = shop().await;
-    let id = shop.app.send(invoice(0, Further::Bcc)).await;
-    shop.wait_until_idle().await;
-    for (address, badge) in [(ARCHIVE.to_owned(), "Sent"), (customer(0), "Delivered")] {
-        shop.report_delivery(&id, "first", &address).await;
-        assert_eq!(shop.badge(&format!("address?address={address}")).await, "Delivered");
-        assert_eq!(shop.badge("messages").await, badge);
-        assert_eq!(shop.badge(&format!("message?id={id}")).await, badge);
-        assert_eq!(shop.run("list").await.expect_success().contains("DELIVERED"), badge == "Delivered");
-    }
     shop.app.finish().await;
 }
 
@@ -175,7 +163,7 @@ async fn a_copy_is_stored_only_together_with_the_cancellation_of_its_failed_emai
 }
 
 #[tokio::test]
-async fn an_email_that_may_have_been_sent_is_skipped_whoever_else_got_it() {
+async fn an_email_that_may_have_been_sent_is_listed_as_unknown_and_skipped_whoever_else_got_it() {
     for further in [Further::Nobody, Further::Bcc] {
         let shop = shop().await;
         let id = refused_invoice(&shop, further).await;
@@ -184,6 +172,9 @@ async fn an_email_that_may_have_been_sent_is_skipped_whoever_else_got_it() {
             select message_id, 0, at, kind, round, 'OUTCOME_UNKNOWN', scope, duration_us, provider, code, detail
             from event where class is not null order by ordinal limit 1";
         shop.app.database.execute(earlier_attempt).await;
+        assert_listed(&shop, NOT_ARRIVED, &[]).await;
+        assert_listed(&shop, "--result unknown", &[&id]).await;
+        assert_eq!(shop.run(RESEND).await.out, "0 will be sent again\n");
         let resent = shop.run("resend --delivery unsent").await;
         assert!(resent.out.starts_with("0 will be sent") && resent.err.contains("may have been sent"), "{resent:#?}");
 

@@ -53,6 +53,8 @@ async fn the_archive_does_not_decide() {
     let bounced = send(&shop, invoice(0, Further::Bcc)).await;
     assert_result(&shop, &bounced, EmailResult::Sent).await;
     shop.report_delivery(&bounced, "first", ARCHIVE).await;
+    assert_eq!(shop.badge(&format!("address?address={ARCHIVE}")).await, "Delivered");
+    assert_eq!(shop.badge("messages").await, "Sent");
     bounce(&shop, &bounced, &customer(0)).await;
     assert_result(&shop, &bounced, EmailResult::NotArrived).await;
     assert_eq!(shop.last_event(&bounced).await, "bounced");

@@ -13,7 +13,7 @@ fn result_of(message: &MessageStatus) -> EmailResult {
 
 #[test]
 fn the_recipients_in_to_decide() {
-    let rows: [(Status, &str, usize, EmailResult); 20] = [
+    let rows: [(Status, &str, usize, EmailResult); 21] = [
         (NotYetSent, "untried", 1, Pending),
         (InProcess, "untried", 1, Pending),
         (RequiredResend, "deferred", 1, Pending),
@@ -30,6 +30,7 @@ fn the_recipients_in_to_decide() {
         (SuccessSent, "BOUNCED DELIVERED", 1, NotArrived),
         (SuccessSent, "suppressed DELIVERED", 1, NotArrived),
         (SuccessSent, "DELIVERED BOUNCED", 1, Delivered),
+        (SuccessSent, "sent DELIVERED", 1, Sent),
         (RequiredResend, "DELIVERED deferred", 1, Delivered),
         (SuccessSent, "DELIVERED sent BOUNCED", 2, Sent),
         (RequiredResend, "BOUNCED deferred", 2, Pending),
@@ -64,6 +65,9 @@ fn the_one_reason_says_what_has_ended_or_holds_the_email() {
         (RequiredResend, "misconfigured", "PENDING: the provider refused the account or the sender"),
         (RequiredResend, "declined", "PENDING: one provider declined it"),
         (FailedNotRetryable, "declined", "NOT_ARRIVED: no provider would take it"),
+        (RequiredResend, "deferred BOUNCED", "PENDING: the provider deferred it"),
+        (SuccessSent, "rejected BOUNCED", "NOT_ARRIVED: the address was rejected"),
+        (SuccessSent, "full BOUNCED", "NOT_ARRIVED: the mailbox is full"),
         (SuccessSent, "DELAYED", "SENT: the provider keeps trying"),
         (SuccessSent, "COMPLAINED", "DELIVERED: it was marked as spam"),
     ] {

@@ -34,6 +34,7 @@ fn attempt(word: &str, recipient: RecipientIndex) -> Option<HistoryEntry> {
         "untried" => return None,
         "suppressed" => (OutcomeClass::RecipientRejected, SUPPRESSED, "it is on the list"),
         "rejected" => (OutcomeClass::RecipientRejected, "550", "no such user"),
+        "full" => (OutcomeClass::RecipientRejected, "552", "5.2.2 Mailbox full"),
         "refused" => (OutcomeClass::MessageRejected, "554", "554 looks like spam"),
         "deferred" => (OutcomeClass::Deferred, "451", "try later"),
         "unavailable" => (OutcomeClass::Unavailable, "503", ""),
