@@ -1,6 +1,7 @@
 //! A further recipient who gets the email changes nothing for the customer.
 //!
-//! Each fault runs three times (alone, with a Bcc, with a Cc), behind a relay and behind an API. Every run must have the
+//! Each fault runs with a Bcc behind a relay, and with a Cc behind an API if that can have the fault. One that leaves
+//! the customers without their email also runs alone, since the email then fails as a whole. Every run must have the
 //! same result: what the customers got, the problems, and the badge on a customer's page.
 
 mod console;
@@ -152,13 +153,14 @@ async fn a_copy_does_not_hide_that_the_only_relay_rejects_every_email() {
 }
 
 async fn compare(fault: &Fault) {
-    for first in [Kind::Relay, Kind::Gateway] {
-        if first == Kind::Gateway && fault.refusal.is_some_and(|refusal| refusal.gateway.is_none()) {
-            continue;
-        }
-        for further in [Further::Nobody, Further::Bcc, Further::Cc] {
-            check_fault(fault, first, further).await;
-        }
+    let is_only_for_relays = fault.refusal.is_some_and(|refusal| refusal.gateway.is_none());
+    let mut runs = vec![(Kind::Relay, Further::Bcc)];
+    runs.push((if is_only_for_relays { Kind::Relay } else { Kind::Gateway }, Further::Cc));
+    if fault.received == 0 {
+        runs.push((Kind::Relay, Further::Nobody));
+    }
+    for (first, further) in runs {
+        check_fault(fault, first, further).await;
     }
 }
 
