@@ -172,3 +172,22 @@ impl Resolve for PublicResolver {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::PostFailureKind::{self, Ambiguous, Gone, Refused, Unavailable};
+
+    #[test]
+    fn the_status_says_whether_the_event_or_the_endpoint_is_at_fault() {
+        for (statuses, kind) in [
+            (&[400, 409, 413, 422][..], Refused),
+            (&[401, 404, 500], Ambiguous),
+            (&[307, 408, 429, 502, 503], Unavailable),
+            (&[410], Gone),
+        ] {
+            for &status in statuses {
+                assert_eq!(PostFailureKind::from_status(status), kind, "{status}");
+            }
+        }
+    }
+}

@@ -222,7 +222,7 @@ async fn dead_endpoints_get_few_requests_and_delay_no_other_client() {
 #[tokio::test]
 #[ignore = "slow"]
 async fn events_that_an_endpoint_refuses_do_not_delay_others() {
-    for status in [422, 400, 404, 500] {
+    for status in [422, 500] {
         let mut answers = vec![answer(status, ""); 20];
         answers.push(answer(204, ""));
         let endpoint = HttpPeer::start(&answers).await;
