@@ -32,7 +32,7 @@ use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _}
 
 use super::{
     client, mailbox,
-    messages::{operator, send},
+    messages::{operator, round, send},
     request,
 };
 
@@ -50,41 +50,69 @@ const FAILURES: [(OutcomeClass, &str); 4] =
 const ENDINGS: [(OutcomeClass, &str); 5] =
     [(Accepted, "250"), (Accepted, "250"), (Accepted, "250"), (RecipientRejected, "550"), (OutcomeUnknown, "")];
 
+/// The number of emails in a whole outbox, without their copies.
+const FAMILIES: u32 = 50;
+
 type Ids = BTreeSet<String>;
 
 struct Outbox {
     service: Service,
     random: StdRng,
+    /// How many emails the client has sent.
+    emails: u64,
+}
+
+/// How much is checked. Most of the time goes to PostgreSQL, which plans the statements of each list anew.
+struct Effort {
+    /// How many copies of copies the outbox must have.
+    generations: usize,
+    periods: usize,
+    /// How many reports are compared with their lists.
+    reports: usize,
 }
 
 #[tokio::test]
 async fn each_email_is_in_exactly_the_list_of_its_result() {
-    Box::pin(check(0)).await;
+    let mut outbox = Outbox::new(0).await;
+    for number in 0..FAMILIES {
+        Box::pin(outbox.add_family(number)).await;
+        if number >= 10 && has_generations(&outbox.statuses_in_a_batch().await, 2) {
+            break;
+        }
+    }
+    Box::pin(outbox.add_one_of_each_result()).await;
+    Box::pin(check(outbox, 0, Effort { generations: 2, periods: 1, reports: 3 })).await;
 }
 
 #[tokio::test]
 #[ignore = "slow"]
 async fn in_generated_outboxes_each_email_is_in_exactly_the_list_of_its_result() {
-    let range = env::var("POSTRIDER_TEST_OUTBOXES").unwrap_or_else(|_| "1..5".to_owned());
+    let range = env::var("POSTRIDER_TEST_OUTBOXES").unwrap_or_else(|_| "1..2".to_owned());
     let (start, end) = range.split_once("..").expect("a range, such as 0..50");
     for seed in start.parse().unwrap()..end.parse().unwrap() {
-        Box::pin(check(seed)).await;
+        let mut outbox = Outbox::new(seed).await;
+        for number in 0..FAMILIES {
+            Box::pin(outbox.add_family(number)).await;
+        }
+        Box::pin(check(outbox, seed, Effort { generations: 5, periods: 3, reports: usize::MAX })).await;
     }
 }
 
-async fn check(seed: u64) {
-    let mut outbox = Outbox { service: service().await, random: StdRng::seed_from_u64(seed) };
-    for number in 0..50 {
-        Box::pin(outbox.add_family(number)).await;
-    }
-    let all = outbox.statuses().await;
-    assert!(all.iter().filter(|email| !email.copy_of.is_empty()).count() >= 5, "seed {seed} has too few copies");
+/// Whether at least so many emails are copies of copies.
+fn has_generations(all: &[GetStatusResponse], min: usize) -> bool {
     let is_copy = |id: &String| all.iter().any(|email| email.message_id == *id && !email.copy_of.is_empty());
-    assert!(all.iter().filter(|email| is_copy(&email.copy_of)).count() >= 5, "seed {seed} has too few generations");
+    all.iter().filter(|email| is_copy(&email.copy_of)).count() >= min
+}
+
+async fn check(mut outbox: Outbox, seed: u64, effort: Effort) {
+    let all = outbox.statuses().await;
+    assert!(has_generations(&all, effort.generations), "seed {seed} has too few copies of copies");
     let originals = Vec::from_iter(all.iter().filter(|email| email.copy_of.is_empty()).cloned());
-    for _ in 0..3 {
-        let start = outbox.random.random_range(0..originals.len() - 20);
-        let end = outbox.random.random_range(start + 10..originals.len());
+    assert_eq!(originals.len() as u64, outbox.emails, "seed {seed}");
+    let fifth = originals.len() / 5;
+    for _ in 0..effort.periods {
+        let start = outbox.random.random_range(0..originals.len() - 2 * fifth);
+        let end = outbox.random.random_range(start + fifth..originals.len());
         Box::pin(outbox.check_period(&originals, start..end, seed)).await;
     }
     for (result, stored) in RESULTS {
@@ -99,7 +127,7 @@ async fn check(seed: u64) {
     let (filter, listed) = if seed.is_multiple_of(2) { (by_result, not_arrived) } else { (filter, missed) };
     Box::pin(outbox.check_resend(&originals, filter, &listed)).await;
     Box::pin(outbox.check_retry(&all)).await;
-    Box::pin(outbox.check_reports(seed)).await;
+    Box::pin(outbox.check_reports(seed, effort.reports)).await;
 }
 
 fn ids(all: &[GetStatusResponse], is_wanted: impl Fn(&GetStatusResponse) -> bool) -> Ids {
@@ -115,6 +143,28 @@ fn by_id(id: &str) -> Option<pb::MessageSelection> {
 }
 
 impl Outbox {
+    async fn new(seed: u64) -> Self {
+        Self { service: service().await, random: StdRng::seed_from_u64(seed), emails: 0 }
+    }
+
+    /// A small outbox cannot rely on chance for the rare results.
+    async fn add_one_of_each_result(&mut self) {
+        let service = &self.service;
+        let later = "update pending set due_at = now() + interval '1 hour' where due_at is not null";
+        service.database.execute(later).await;
+        let delivered = send(service, request()).await.parse().unwrap();
+        round(service, "primary", Accepted, None).await;
+        let delivery = event(delivered, "primary", DeliveryEventKind::Delivered, "ada@example.com");
+        record(&service.database, vec![delivery]).await;
+        let unknown_outcome_policy = pb::UnknownOutcomePolicy::Hold.into();
+        for class in [Accepted, MessageRejected, OutcomeUnknown] {
+            send(service, pb::SendEmailRequest { unknown_outcome_policy, ..request() }).await;
+            round(service, "primary", class, None).await;
+        }
+        send(service, request()).await;
+        self.emails += 5;
+    }
+
     /// Sends an email, and lets some things happen to it and to its copies.
     async fn add_family(&mut self, number: u32) {
         let mut request = request();
@@ -127,6 +177,7 @@ impl Outbox {
         email.document_type = if number.is_multiple_of(4) { "INVOICE" } else { "" }.into();
         request.correlation_id = format!("order-{number}");
         let mut family = vec![send(&self.service, request).await];
+        self.emails += 1;
 
         // Every fifth email keeps failing or bouncing, and is sent again each time.
         for step in 0..if number.is_multiple_of(5) { self.random.random_range(2..=4) } else { 0 } {
@@ -263,13 +314,25 @@ impl Outbox {
         client(&self.service).await.get_status(request).await.unwrap().into_inner()
     }
 
-    async fn statuses(&self) -> Vec<GetStatusResponse> {
+    async fn stored_ids(&self) -> Vec<String> {
         let stored = sqlx::query_scalar::<_, String>("select id::text from message order by message.id");
+        stored.fetch_all(&self.service.database.sql).await.unwrap()
+    }
+
+    /// Reads each status alone, so that it cannot share a mistake with the lists, which read many families together.
+    async fn statuses(&self) -> Vec<GetStatusResponse> {
         let mut all = Vec::new();
-        for id in stored.fetch_all(&self.service.database.sql).await.unwrap() {
+        for id in self.stored_ids().await {
             all.push(self.status(&id).await);
         }
         all
+    }
+
+    async fn statuses_in_a_batch(&self) -> Vec<GetStatusResponse> {
+        let request = pb::BatchGetStatusRequest { message_ids: self.stored_ids().await };
+        let answer = client(&self.service).await.batch_get_status(request).await.unwrap().into_inner();
+        assert!(answer.errors.is_empty(), "{:?}", answer.errors);
+        answer.messages
     }
 
     /// Reads a list in small pages.
@@ -427,7 +490,7 @@ impl Outbox {
 
     /// A retry does what its preview says, and makes nobody wait who may have had the email.
     async fn check_retry(&self, earlier: &[GetStatusResponse]) {
-        let before = Vec::from_iter(self.statuses().await.into_iter().filter(|email| {
+        let before = Vec::from_iter(self.statuses_in_a_batch().await.into_iter().filter(|email| {
             earlier.iter().any(|other| other.message_id == email.message_id)
                 && email.status().as_str_name().contains("FAILED")
         }));

@@ -13,8 +13,8 @@ use super::{Outbox, RESULTS, by_id, ids, operator, request, send};
 const HOUR: Duration = Duration::from_hours(1);
 
 impl Outbox {
-    pub(super) async fn check_reports(&self, seed: u64) {
-        let all = self.statuses().await;
+    pub(super) async fn check_reports(&self, seed: u64, max_reports: usize) {
+        let all = self.statuses_in_a_batch().await;
         // Six reminders are due in 2, 4, … 12 hours. Every other one is canceled.
         for number in 1..=6 {
             let send_at = Some((SystemTime::now() + 2 * number * HOUR).into());
@@ -28,7 +28,7 @@ impl Outbox {
         }
 
         let total = self.report_of(Filter::default(), "client").await.total;
-        assert_eq!(total.emails, 50, "seed {seed}");
+        assert_eq!(total.emails, self.emails, "seed {seed}");
         for (result, stored) in RESULTS {
             let canceled = if result == EmailResult::NotArrived { total.canceled } else { 0 };
             let originals = ids(&all, |email| email.copy_of.is_empty() && email.result() == result);
@@ -41,7 +41,7 @@ impl Outbox {
         assert_eq!((total.emails, total.pending, total.canceled, total.late), (4, 2, 2, 0), "seed {seed}");
 
         let whole = Filter { due_before: Some(now + 24 * HOUR), ..Filter::default() };
-        for (filter, by) in [
+        let reports = [
             (later, "hour,priority"),
             (whole.clone(), "tag:organiser-,document-type"),
             (whole.clone(), "provider,recipient-domain"),
@@ -50,7 +50,8 @@ impl Outbox {
             (Filter { recipient_domain: Some("bob.example".into()), ..whole.clone() }, "provider"),
             (Filter { provider: Some(LastProvider::named("backup")), ..whole.clone() }, "provider"),
             (Filter { delivery: Some(DeliveryFilter::Bounced), ..whole }, "recipient-domain"),
-        ] {
+        ];
+        for (filter, by) in reports.into_iter().take(max_reports) {
             self.check_lists(&self.report_of(filter, by).await, &format!("seed {seed}, {by}")).await;
         }
     }
