@@ -501,4 +501,6 @@ pub(super) fn format_mailbox(mailbox: &Mailbox) -> String {
 #[cfg(test)]
 mod fuzz;
 #[cfg(test)]
+mod mistakes;
+#[cfg(test)]
 pub(super) mod tests;
