@@ -1,4 +1,5 @@
-//! Which attachments and headers are sent, repaired or refused, on each way in.
+//! Which attachments and headers are sent, repaired or refused, on each way in. The tables of files are in
+//! `src/email/policy/media_type/tests/files.rs`.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use mail_parser::{Message, MessageParser};
@@ -15,12 +16,8 @@ use postrider_test_support::{
 };
 use serde_json::{Value, json};
 
-use super::{
-    bad_input::attachments::archive_of,
-    sql_intake::accept::{accept, called_now},
-};
+use super::sql_intake::accept::{accept, called_now};
 
-const PDF: &[u8] = b"%PDF-1.7\n";
 const IS_EMPTY: &str = "is empty or missing; only a text file";
 
 struct Service {
@@ -30,9 +27,10 @@ struct Service {
 }
 
 impl Service {
-    async fn start(setup: Setup) -> Self {
+    async fn start() -> Self {
         let (relay, database) = (SmtpServer::start(SmtpOptions::default()).await.unwrap(), Database::new().await);
-        let setup = setup.submission().smtp("relay", relay.address()).set("policy.sender_domains", ["example.com"]);
+        let setup =
+            Setup::new().submission().smtp("relay", relay.address()).set("policy.sender_domains", ["example.com"]);
         Self { process: Process::start(&database, &setup).await, relay, database }
     }
 
@@ -71,10 +69,6 @@ impl Service {
         }
     }
 
-    async fn with_file(&self, name: &str, content: &[u8]) -> Result<Message<'static>, String> {
-        self.by_json(json!({"attachments": [{"filename": name, "content": BASE64_STANDARD.encode(content)}]})).await
-    }
-
     async fn sent(&self, id: &str) -> Message<'static> {
         self.process.wait_for(id, Status::SuccessSent).await;
         let mail = self.relay.inbox().all().into_iter().find(|mail| mail.id() == id).expect("it has arrived");
@@ -92,10 +86,6 @@ fn file_name(sent: Result<Message<'_>, String>) -> String {
     sent.unwrap().attachments().next().unwrap().attachment_name().unwrap().to_owned()
 }
 
-fn file_type(sent: Result<Message<'_>, String>) -> String {
-    sent.unwrap().attachments().next().unwrap().content_type().unwrap().subtype().unwrap().to_owned()
-}
-
 #[track_caller]
 fn assert_refused(result: Result<Message<'_>, String>, cause: &str) {
     let error = result.map(drop).expect_err(cause);
@@ -104,7 +94,7 @@ fn assert_refused(result: Result<Message<'_>, String>, cause: &str) {
 
 #[tokio::test]
 async fn an_empty_file_is_refused_on_every_way_in_unless_it_is_a_text() {
-    let service = Service::start(Setup::new()).await;
+    let service = Service::start().await;
     for file in [
         json!({"filename": "invoice.pdf"}),
         json!({"filename": "invoice.pdf", "content": null}),
@@ -145,133 +135,9 @@ async fn an_empty_file_is_refused_on_every_way_in_unless_it_is_a_text() {
 }
 
 #[tokio::test]
-async fn an_empty_logo_or_output_of_a_job_does_not_stop_its_email() {
-    let service = Service::start(Setup::new()).await;
-    for part in [
-        "image/png; name=logo.png\r\nContent-ID: <logo>",
-        "image/png\r\nContent-Disposition: inline; filename=logo.png",
-        "application/octet-stream; name=logo.png\r\nContent-ID: <logo>",
-        "application/octet-stream; name=stderr",
-        "inode/x-empty; name=job.err",
-        "application/json; name=export.json",
-    ] {
-        service.by_smtp(&format!("Content-Type: {part}"), b"").await.expect(part);
-    }
-    for part in [
-        "image/png; name=ticket.png",
-        "application/octet-stream; name=scan.jpeg",
-        "application/pdf; name=invoice.pdf\r\nContent-Disposition: inline\r\nContent-ID: <invoice>",
-    ] {
-        assert_refused(service.by_smtp(&format!("Content-Type: {part}"), b"").await, IS_EMPTY);
-    }
-    for name in ["stderr", "export.json"] {
-        assert_eq!(file_name(service.with_file(name, b"").await), name);
-    }
-    let logo = json!({"filename": "logo.png", "contentId": "logo"});
-    service.by_json(json!({"html": "<img src=\"cid:logo\">", "attachments": [logo]})).await.unwrap();
-    service.process.finish().await;
-}
-
-#[tokio::test]
-async fn a_title_with_a_colon_is_no_program() {
-    let service = Service::start(Setup::new()).await;
-    let title = "Vue.js: Course certificate.pdf";
-    assert_eq!(file_name(service.with_file(title, PDF).await), "Vue.js_ Course certificate.pdf");
-    service.with_file("all.zip", &archive_of(&[title], PDF)).await.unwrap();
-    service.by_smtp(&format!("Content-Type: application/pdf; name=\"{title}\""), PDF).await.unwrap();
-    for name in ["a.js::$DATA", "a.js: ", "Course: a.js"] {
-        assert_refused(service.with_file("all.zip", &archive_of(&[name], PDF)).await, "a file \".js\"");
-        let by_smtp = service.by_smtp(&format!("Content-Type: application/pdf; name=\"{name}\""), PDF).await;
-        assert_refused(by_smtp, "ends in \".js\"");
-    }
-    service.process.finish().await;
-}
-
-#[tokio::test]
-async fn a_file_gets_a_name_that_its_recipient_can_open() {
-    let service = Service::start(Setup::new()).await;
-    let (long, shortened) = ("я".repeat(150) + ".pdf", "я".repeat(125) + ".pdf");
-    for (name, content, expected) in [
-        ("./invoices/7.pdf", PDF, "invoices_7.pdf"),
-        ("..\\..\\7.pdf", PDF, "7.pdf"),
-        ("", PDF, "attachment.pdf"),
-        (".pdf", PDF, "attachment.pdf"),
-        ("", b"Hello", "attachment.txt"),
-        (".env", b"A=1", ".env"),
-        (&long, PDF, &shortened),
-    ] {
-        assert_eq!(file_name(service.with_file(name, content).await), expected);
-    }
-    assert_refused(service.with_file(&("n".repeat(300) + ".exe"), PDF).await, "ends in \".exe\"");
-    service.process.finish().await;
-}
-
-#[tokio::test]
-async fn a_program_is_found_in_an_unusual_archive() {
-    let service = Service::start(Setup::new()).await;
-    // bsdtar fills the last block of 10,240 bytes with zeros when it writes to a pipe.
-    let from_pipe = |mut archive: Vec<u8>| {
-        archive.resize(10_240, 0);
-        archive
-    };
-    let program = archive_of(&["a.pdf", "setup.exe"], PDF);
-    let twice = archive_of(&["a.pdf", "a.pdf", "setup.exe"], PDF);
-    for archive in [from_pipe(program.clone()), [&program[..], b"\r\n"].concat(), twice] {
-        assert_refused(service.with_file("all.zip", &archive).await, "a file \".exe\"");
-    }
-    let macros = from_pipe(archive_of(&["[Content_Types].xml", "word/vbaProject.bin"], PDF));
-    assert_refused(service.with_file("letter.docx", &macros).await, "can run code");
-    service.with_file("all.zip", &from_pipe(archive_of(&["a.pdf"], PDF))).await.unwrap();
-    service.process.finish().await;
-}
-
-fn workbook(other_part: &str) -> Vec<u8> {
-    let types = r#"<Types><Default Extension="bin" ContentType="application/vnd.ms-excel.sheet.binary.macroEnabled.main"/></Types>"#;
-    archive_of(&["[Content_Types].xml", "xl/workbook.bin", other_part], types.as_bytes())
-}
-
-/// It has a script element and frames even without macros.
-fn flat_document(libraries: &str) -> Vec<u8> {
-    let xml = format!(
-        r#"<?xml version="1.0" encoding="UTF-8"?>
-        <office:document xmlns:office="urn:oasis:names:tc:opendocument:xmlns:office:1.0"
-          xmlns:xhtml="http://www.w3.org/1999/xhtml" office:mimetype="application/vnd.oasis.opendocument.text">
-        <office:scripts><office:script script:language="ooo:Basic"><ooo:libraries>{libraries}</ooo:libraries>
-        </office:script></office:scripts><office:body><draw:frame/></office:body></office:document>"#
-    );
-    xml.into_bytes()
-}
-
-#[tokio::test]
-async fn a_format_that_can_have_macros_is_sent_without_them() {
-    let service = Service::start(Setup::new()).await;
-    let sent = service.with_file("sales.xlsb", &workbook("xl/styles.bin")).await;
-    assert_eq!(file_type(sent), "vnd.ms-excel.sheet.binary.macroenabled.12");
-    let sent = service.with_file("letter.fodt", &flat_document("")).await;
-    assert_eq!(file_type(sent), "vnd.oasis.opendocument.text-flat-xml");
-    for (name, content) in [
-        ("sales.xlsb", workbook("xl/vbaProject.bin")),
-        ("sales.xlsb", workbook("xl/macrosheets/sheet1.bin")),
-        ("letter.fodt", flat_document("<ooo:module><ooo:source-code>Sub Main</ooo:source-code></ooo:module>")),
-    ] {
-        assert_refused(service.with_file(name, &content).await, "can run code");
-    }
-    service.process.finish().await;
-}
-
-#[tokio::test]
-async fn a_list_that_names_a_type_with_macros_allows_its_files_without_them() {
-    let types = ["application/vnd.ms-excel.sheet.macroenabled.12", "application/x-opendocument-macros", "text/xml"];
-    let service = Service::start(Setup::new().set("policy.attachment_types", types)).await;
-    service.with_file("sales.xlsb", &workbook("xl/styles.bin")).await.unwrap();
-    service.with_file("letter.fodt", &flat_document("")).await.unwrap();
-    service.process.finish().await;
-}
-
-#[tokio::test]
 #[ignore = "slow"]
 async fn the_header_sender_is_sent_under_the_allowed_domains() {
-    let service = Service::start(Setup::new()).await;
+    let service = Service::start().await;
     let with = |value: &str| json!({"headers": [{"name": "Sender", "value": value}]});
     let sender = |email: Message<'_>| {
         let mailbox = email.sender().unwrap().first().unwrap();
@@ -298,7 +164,7 @@ async fn the_header_sender_is_sent_under_the_allowed_domains() {
 
 #[tokio::test]
 async fn an_image_is_shown_whatever_its_content_id() {
-    let service = Service::start(Setup::new()).await;
+    let service = Service::start().await;
     let image = |id: &str| json!({"filename": "a.gif", "content": "R0lGODlhAQABAAAAAA==", "contentId": id});
     let html = r#"<img src="cid:my logo"><img src='cid:my logo 2'><p style="background: url(cid:caf%C3%A9)">"#;
     let fields = json!({"html": html, "attachments": [image("my logo"), image("my logo 2"), image("café")]});
@@ -319,7 +185,7 @@ async fn an_image_is_shown_whatever_its_content_id() {
 
 #[tokio::test]
 async fn an_unsubscribe_group_of_sendgrid_is_refused_by_name() {
-    let service = Service::start(Setup::new()).await;
+    let service = Service::start().await;
     let value = r#"{"category": "news", "asm_group_id": 12}"#;
     assert_refused(service.by_json(json!({"headers": [{"name": "X-SMTPAPI", "value": value}]})).await, "asm_group_id");
     assert_refused(service.by_resend(json!({"headers": {"X-SMTPAPI": value}})).await, "asm_group_id");

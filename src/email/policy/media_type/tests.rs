@@ -1,5 +1,7 @@
 //! Tests of type detection, and of which files are allowed under which name and type.
 
+mod files;
+
 use std::io::Write;
 
 use flate2::{Compression, write::DeflateEncoder};
