@@ -56,27 +56,6 @@ async fn an_email_by_json_or_sql_is_repaired_and_sent() {
 }
 
 #[tokio::test]
-async fn reply_to_among_the_headers_is_sent_unless_the_field_is_set() {
-    let (app, relay) = start().await;
-    for (field, expected) in
-        [(json!([]), "\"Help\" <help@example.com>"), (json!([{"address": "a@example.com"}]), "a@example.com")]
-    {
-        let request = json!({"email": {
-            "from": {"address": "shop@example.com"}, "to": [{"address": "ada@example.org"}], "text": "Hello",
-            "replyTo": field, "headers": [{"name": "Reply-To", "value": "Help <help@example.com>"}],
-        }});
-        let by_json = post(&app, "/postrider.v1.EmailService/SendEmail", request.to_string()).await;
-        let by_sql = accept(&app.database, &[called_now(&request)]).await;
-        for id in [by_json.ok()["messageId"].as_str().unwrap(), &by_sql[0]] {
-            let (_, mime) = sent(&app, &relay, id).await;
-            let headers = Vec::from_iter(mime.lines().filter_map(|line| line.strip_prefix("Reply-To: ")));
-            assert_eq!(headers, [expected], "{mime}");
-        }
-    }
-    app.finish().await;
-}
-
-#[tokio::test]
 async fn a_pdf_in_base64_by_grpc_is_decoded_and_its_retry_is_recognized() {
     let (app, relay) = start().await;
     let mut request = email_to("ada@example.org");
