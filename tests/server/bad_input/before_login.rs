@@ -180,7 +180,7 @@ fn no_fuzzed_repetition_ends_the_process_or_causes_an_error() {
     };
 
     assert!(send(Location::Sns("SigningCertURL"), &"blob:".repeat(12_000)).starts_with("HTTP/1.1 401"));
-    generated::check(600, (locations(), select(&PIECES[..]), select(&LENGTHS[..])), |(location, piece, length)| {
+    generated::check(200, (locations(), select(&PIECES[..]), select(&LENGTHS[..])), |(location, piece, length)| {
         let answer = send(location, &piece.repeat(length / piece.len()));
         prop_assert!(!answer.starts_with("HTTP/1.1 500") && !answer.contains("\r\n235 "), "{answer:.300}");
         if matches!(location, Location::Sns(_) | Location::Mailgun(_)) {

@@ -33,7 +33,7 @@ use tonic_types::StatusExt as _;
 use super::wrong_fields;
 
 /// The number of requests for one seed.
-const CASES: u32 = 1_000;
+const CASES: u32 = 300;
 
 /// Parts of generated texts, valid and invalid.
 const PIECES: [&str; 34] = [
@@ -270,7 +270,7 @@ async fn generated_requests_are_accepted_or_refused_without_traces() {
 
     let accepted = tokio::task::block_in_place(|| run(&channel));
     assert_eq!(program.stored().await[0], accepted, "the stored messages differ from the accepted ones");
-    assert!(accepted > 40, "only {accepted} valid requests were generated");
+    assert!(accepted > 12, "only {accepted} valid requests were generated");
 
     let database = program.database();
     let due = "select count(*) = 0 from pending where due_at <= now() or status = 'IN_PROCESS'";

@@ -1,7 +1,7 @@
 //! Requests of many small parts: an empty list entry takes two bytes on the wire and hundreds in memory. The memory of
 //! the service must stay near the maximum request size, whatever a request consists of.
 
-use std::{collections::HashMap, io::Write as _};
+use std::{collections::HashMap, env, io::Write as _};
 
 use flate2::{Compression, write::GzEncoder};
 use postrider_devtools::sandbox::http::{HttpOptions, HttpServer};
@@ -186,13 +186,15 @@ async fn the_longest_list_of_every_request_stays_within_the_memory_limit() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn generated_requests_stay_within_the_memory_limit() {
+async fn fuzzed_requests_stay_within_the_memory_limit() {
     // Some requests test the provider, and one that fails is logged as an error.
     let gateway = HttpServer::start(HttpOptions::default()).await.expect("it starts");
     let providers = NOBODY.replace("http://127.0.0.1:1/v1/emails", &gateway.url());
     let (contract, http, program) = (Contract::read(), http(), serve_with(&providers).await);
     let idle = program.peak_memory();
-    let config = Config { cases: 150, failure_persistence: None, max_shrink_iters: 100, ..Config::default() };
+    // `make fuzz` sets the variable.
+    let cases = if env::var_os("POSTRIDER_TEST_FUZZ").is_some() { 150 } else { 50 };
+    let config = Config { cases, failure_persistence: None, max_shrink_iters: 100, ..Config::default() };
     let rng = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
     let requests = (any::<prop::sample::Index>(), vec(any::<u16>(), 1..40));
     let outcome = tokio::task::block_in_place(|| {

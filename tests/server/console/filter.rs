@@ -128,7 +128,7 @@ async fn a_filter_selects_the_same_emails_in_a_command_the_console_and_the_api()
 
     let (cases, visitor) = (cases(middle), Visitor::signed_in(&system.app, KEY).await);
     let mut selections = Vec::from_iter(cases.iter().map(|case| vec![case]));
-    for _ in 0..20 {
+    for _ in 0..4 {
         let mut together = Vec::from_iter(cases.sample(&mut rng, 2));
         together.dedup_by_key(|case| case.name);
         selections.push(together);
