@@ -311,7 +311,7 @@ async fn a_retried_request_does_not_email_an_erased_person_again() {
 async fn messages_can_be_erased_page_by_page() {
     let service = service().await;
     let draft = Draft::default();
-    draft.accept(&service.database.outbox, 2_500).await;
+    draft.accept(&service.database.outbox, 2_020).await;
     service
         .database
         .execute("update pending set status = 'FAILED_NOT_RETRYABLE', due_at = null, failed_at = now()")
@@ -327,7 +327,7 @@ async fn messages_can_be_erased_page_by_page() {
             break;
         }
     }
-    assert_eq!(counts.iter().sum::<u64>(), 2_500);
+    assert_eq!(counts.iter().sum::<u64>(), 2_020);
     assert!(counts.len() > 1 && counts.iter().all(|count| *count <= 2_000), "{counts:?}");
     assert_eq!(service.database.columns_containing("secret-0").await, Vec::<String>::new());
 }
@@ -336,12 +336,12 @@ async fn messages_can_be_erased_page_by_page() {
 #[ignore = "slow"]
 async fn other_people_are_counted_over_all_pages_before_anything_is_erased() {
     let service = service().await;
-    Draft::default().accept(&service.database.outbox, 2_500).await;
+    Draft::default().accept(&service.database.outbox, 2_020).await;
     // Each of the two pages has six other people.
     let spread = "update pending set status = 'FAILED_NOT_RETRYABLE', due_at = null, failed_at = now();
         update message set recipients = array['archive@shop.example', place || '@example.org']
         from (select id, row_number() over (order by id) as place from message) as numbered
-        where message.id = numbered.id and (place <= 6 or place > 2494)";
+        where message.id = numbered.id and (place <= 6 or place > 2014)";
     service.database.execute(spread).await;
 
     let first = EraseMessagesRequest { address: "archive@shop.example".into(), page_size: 1, ..Default::default() };

@@ -225,15 +225,15 @@ async fn matching_messages_are_retried_and_dispatchers_are_notified() {
 #[tokio::test]
 async fn a_selection_larger_than_a_batch_is_retried_completely() {
     let service = service().await;
-    Draft::default().accept(&service.database.outbox, 1_500).await;
+    Draft::default().accept(&service.database.outbox, 1_010).await;
     let failed = "update pending set status = 'FAILED_RETRIES_EXHAUSTED', failed_at = now(), due_at = null";
     service.database.execute(failed).await;
     let moved = "insert into tally (day, status, n) select day_of(id), v.status, v.n from pending,
         (values ('NOT_YET_SENT'::status, -1), ('FAILED_RETRIES_EXHAUSTED'::status, 1)) as v (status, n)";
     service.database.execute(moved).await;
-    assert_eq!(retry(&service, matching(MessageFilter::default()), false).await, 1_500);
-    assert_eq!(service.database.count("pending where status = 'NOT_YET_SENT'").await, 1_500);
-    assert_eq!(cancel(&service, matching(MessageFilter::default())).await, (1_500, 0));
+    assert_eq!(retry(&service, matching(MessageFilter::default()), false).await, 1_010);
+    assert_eq!(service.database.count("pending where status = 'NOT_YET_SENT'").await, 1_010);
+    assert_eq!(cancel(&service, matching(MessageFilter::default())).await, (1_010, 0));
 }
 
 #[tokio::test]
