@@ -177,6 +177,10 @@ fn events_with_a_cause_demote_for_the_emails_that_they_concern() {
         ("30*full@a 30*greylisted@? wait", ""),
         // One receiver speaks only for itself, whatever it says, and so do three.
         ("3*account@a", "emails to a: ACCOUNT"),
+        (
+            "3*ip@a 3*account@b 3*dkim@c 3*deferred@d",
+            "emails to a: IP; emails to b: ACCOUNT; emails to c: AUTHENTICATION; emails to d: IP",
+        ),
         ("10*ip@?.evil.example", "emails to evil.example: IP"),
         ("9*account@a 9*account@b 9*account@c", "emails to a: ACCOUNT; emails to b: ACCOUNT; emails to c: ACCOUNT"),
         ("3*ip@a 3*ip@b 3*ip@c ip@gmail.com", "emails to a: IP; emails to b: IP; emails to c: IP"),
@@ -193,6 +197,7 @@ fn events_with_a_cause_demote_for_the_emails_that_they_concern() {
         ("ip@gmail.com 2*ip@?", ""),
         ("2*ip@gmail.com ip@a", "all emails: IP"),
         ("account@gmail.com 2*account@?", "all emails: ACCOUNT"),
+        ("dkim@gmail.com dkim@yahoo.com dkim@icloud.com", "all emails: AUTHENTICATION"),
         ("account@gmail.com account@a ok@b account@c", ""),
         // One receiver behind many domains.
         ("3*ip@? ok@gmail.com 2*ip@?", ""),

@@ -1,5 +1,5 @@
-//! The ways in which providers have failed in public incidents, each replayed with two processes and with every kind of
-//! provider that can report it.
+//! The ways in which providers have failed in public incidents, each replayed with two processes. Every kind of provider
+//! is demoted by its own events. The rules have their tables in `src/shared_health/demotion/tests.rs`.
 
 mod asking_again;
 mod evidence;
@@ -9,7 +9,7 @@ mod waiting;
 
 use futures_util::future::join_all;
 use postrider_email::delivery::EventCause;
-use postrider_shared_health::{DemotionReason, DemotionScope};
+use postrider_shared_health::{Demotion, DemotionReason, DemotionScope};
 use postrider_test_support::{chat::Chat, setup::Setup};
 use serde_json::json;
 
@@ -31,8 +31,6 @@ const BANNED_IP: &str = "550 5.7.1 Unfortunately, messages from [192.0.2.1] were
 const LIMITED_IP: &str =
     "451 4.7.650 The mail server [192.0.2.1] has been temporarily rate limited due to IP reputation.";
 const BANNED_ACCOUNT: &str = "550 5.7.501 Access denied, spam abuse detected";
-const TENANT_LIMIT: &str =
-    "550 5.7.233 Your message can't be sent because your tenant has exceeded its daily limit for external recipients.";
 const FAILED_DMARC: &str = "550 5.7.26 Unauthenticated email is not accepted due to the domain's DMARC policy.";
 
 /// Replies that say nothing about the cause, for events whose category does.
@@ -41,17 +39,13 @@ const TRY_LATER: &str = "451 4.3.0 Try again later";
 
 /// A fault of a primary that accepts every email.
 struct Incident {
+    kind: &'static str,
+    fault: Fault,
+    /// How many emails it hits before traffic moves.
+    hits: usize,
     reason: DemotionReason,
     /// The only recipient domain that is hit.
     domain: Option<&'static str>,
-}
-
-/// The kind of the primary, what it does, and how many emails that hits before traffic moves.
-type Case = (&'static str, Fault, usize);
-
-/// A case for each kind.
-fn of_all_kinds(event: &Event, hits: usize) -> Vec<Case> {
-    KINDS.map(|kind| (kind, Fault::Reports(event.clone()), hits)).into()
 }
 
 async fn start(kinds: impl IntoIterator<Item = &'static str>, refusals: usize) -> (Service, Vec<Chain>) {
@@ -60,22 +54,32 @@ async fn start(kinds: impl IntoIterator<Item = &'static str>, refusals: usize) -
 }
 
 impl Incident {
-    async fn replay(&self, cases: Vec<Case>) {
-        let (service, mut chains) = start(cases.iter().map(|(kind, ..)| *kind), 0).await;
-        let replays = chains.iter_mut().zip(cases);
-        join_all(replays.map(|(chain, (_, fault, hits))| self.replay_in(&service, chain, fault, hits))).await;
-        service.finish(chains).await;
+    /// Bounces with this reply, of the emails to all domains.
+    fn bounces(kind: &'static str, reply: &'static str, cause: EventCause, hits: usize) -> Self {
+        Self {
+            kind,
+            fault: Fault::Reports(Event::bounce(reply)),
+            hits,
+            reason: DemotionReason::Cause(cause),
+            domain: None,
+        }
     }
 
-    async fn replay_in(&self, service: &Service, chain: &mut Chain, fault: Fault, hits: usize) {
+    /// Replays it until traffic has moved.
+    async fn begin(&self, service: &Service, chain: &mut Chain) -> Demotion {
         chain.expect(service, PRIMARY, 3, self.domain).await;
-        chain.set_fault(PRIMARY, fault);
-        chain.expect(service, PRIMARY, hits, self.domain).await;
+        chain.set_fault(PRIMARY, self.fault.clone());
+        chain.expect(service, PRIMARY, self.hits, self.domain).await;
         let demotion = chain.wait_until_demoted(service, PRIMARY).await;
         let scope = DemotionScope { recipient_domain: self.domain.map(str::to_owned), sender_domain: None };
         assert_eq!((&demotion.scope, demotion.reason), (&scope, self.reason), "{}", chain.name);
         chain.expect(service, BACKUP, 2, self.domain).await;
+        demotion
+    }
 
+    /// Replays it until traffic has returned.
+    async fn replay(&self, service: &Service, chain: &mut Chain) {
+        let demotion = self.begin(service, chain).await;
         // A trial fails in the same way for all kinds.
         if chain.kind() == "http" {
             let after = chain.run_trial(service, PRIMARY, self.domain).await.expect("the fault lasts");
@@ -87,7 +91,7 @@ impl Incident {
         }
         let trials = chain.bring_back(service, PRIMARY, self.domain).await;
         // The provider's own report of a suspension needs one email to begin, and one delivered trial to end.
-        let is_reported = self.reason == DemotionReason::Cause(EventCause::Account) && hits == 1;
+        let is_reported = self.reason == DemotionReason::Cause(EventCause::Account) && self.hits == 1;
         assert!(trials >= if is_reported { 1 } else { 2 }, "{}: it came back after {trials} trials", chain.name);
         chain.expect(service, PRIMARY, 2, self.domain).await;
     }
@@ -115,10 +119,20 @@ async fn the_backup_takes_over_while_a_provider_refuses() {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn the_backup_takes_over_while_a_provider_holds_what_it_accepts() {
-    let kinds = KINDS.into_iter().filter(|kind| reports_deliveries(kind));
-    let cases = kinds.map(|kind| (kind, Fault::Silent, HITS_FOR_SILENCE)).collect();
-    Incident { reason: DemotionReason::Silent, domain: None }.replay(cases).await;
+async fn the_backup_takes_over_while_a_provider_does_not_deliver_what_it_accepts() {
+    let silence = |kind| Incident {
+        kind,
+        fault: Fault::Silent,
+        hits: HITS_FOR_SILENCE,
+        reason: DemotionReason::Silent,
+        domain: None,
+    };
+    let mut incidents = Vec::from_iter(KINDS.into_iter().filter(|kind| reports_deliveries(kind)).map(silence));
+    incidents.push(Incident::bounces("graph", BANNED_ACCOUNT, EventCause::Account, HITS_FOR_THE_ACCOUNT));
+    incidents.push(Incident::bounces("http", FAILED_DMARC, EventCause::Authentication, HITS_AT_MANY_DOMAINS));
+    let (service, mut chains) = start(incidents.iter().map(|incident| incident.kind), 0).await;
+    join_all(incidents.iter().zip(&mut chains).map(|(incident, chain)| incident.begin(&service, chain))).await;
+    service.finish(chains).await;
 }
 
 #[tokio::test]
@@ -141,49 +155,24 @@ async fn a_demotion_gives_one_notice_and_one_at_its_end() {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn the_backup_takes_over_while_an_account_is_suspended_behind_a_success() {
+async fn traffic_returns_after_a_suspension_or_a_block_at_one_receiver() {
     let suspension = json!({
         "event": "account_status_change", "type": "compliance_suspend",
         "email": null, "postrider_id": null, "sg_message_id": null, "smtp-id": null, "status": null, "reason": null,
     });
-    let sender = json!({"event": "error", "reason": "The sender you used is not valid"});
-    let internal = json!({"deliveryDelay": {"delayType": "InternalFailure"}});
-    let mut cases = of_all_kinds(&Event::bounce(BANNED_ACCOUNT), HITS_FOR_THE_ACCOUNT);
-    cases.extend([
-        ("smtp", Fault::Reports(Event::bounce(TENANT_LIMIT)), HITS_FOR_THE_ACCOUNT),
-        ("graph", Fault::Reports(Event::bounce(TENANT_LIMIT)), HITS_FOR_THE_ACCOUNT),
-        ("sendgrid", Fault::Reports(Event::bounce(REFUSED).with(suspension)), 1),
-        ("brevo", Fault::Reports(Event::bounce(REFUSED).with(sender)), HITS_FOR_THE_ACCOUNT),
-        ("ses", Fault::Reports(Event::delay(TRY_LATER).with(internal)), HITS_FOR_THE_ACCOUNT),
-    ]);
-    Incident { reason: DemotionReason::Cause(EventCause::Account), domain: None }.replay(cases).await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn the_backup_takes_over_for_a_receiver_that_blocks_a_provider() {
-    let cases = of_all_kinds(&Event::bounce(BANNED_IP), HITS_AT_ONE_DOMAIN);
-    Incident { reason: DemotionReason::Cause(EventCause::Ip), domain: Some(OUTLOOK) }.replay(cases).await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn the_backup_takes_over_for_a_receiver_that_defers_a_provider() {
-    let mut cases = of_all_kinds(&Event::delay(LIMITED_IP), HITS_AT_ONE_DOMAIN);
-    // Its delays have no reply.
-    cases.retain(|(kind, ..)| *kind != "resend");
-    let ip_failure = Event::delay(TRY_LATER).with(json!({"deliveryDelay": {"delayType": "IPFailure"}}));
-    cases.push(("ses", Fault::Reports(ip_failure), HITS_AT_ONE_DOMAIN));
-    Incident { reason: DemotionReason::Cause(EventCause::Ip), domain: Some(OUTLOOK) }.replay(cases).await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn the_backup_takes_over_while_the_signatures_of_a_provider_are_broken() {
-    let mut cases = of_all_kinds(&Event::bounce(FAILED_DMARC), HITS_AT_MANY_DOMAINS);
-    let policy = Event::bounce(REFUSED).with(json!({"Type": "DMARCPolicy"}));
-    cases.push(("postmark", Fault::Reports(policy), HITS_AT_MANY_DOMAINS));
-    Incident { reason: DemotionReason::Cause(EventCause::Authentication), domain: None }.replay(cases).await;
+    let suspended = Incident {
+        fault: Fault::Reports(Event::bounce(REFUSED).with(suspension)),
+        ..Incident::bounces("sendgrid", REFUSED, EventCause::Account, 1)
+    };
+    let blocked = |kind| Incident {
+        domain: Some(OUTLOOK),
+        ..Incident::bounces(kind, BANNED_IP, EventCause::Ip, HITS_AT_ONE_DOMAIN)
+    };
+    // A relay reports no deliveries, so its trials pass in another way.
+    let incidents = [suspended, blocked("http"), blocked("smtp")];
+    let (service, mut chains) = start(incidents.iter().map(|incident| incident.kind), 0).await;
+    join_all(incidents.iter().zip(&mut chains).map(|(incident, chain)| incident.replay(&service, chain))).await;
+    service.finish(chains).await;
 }
 
 #[tokio::test]
@@ -228,20 +217,42 @@ fn harmless_events(kind: &str) -> Vec<Event> {
     events
 }
 
+/// Events with a cause, each with a recipient domain of its own.
+fn harmful_events(kind: &str) -> Vec<(Event, &'static str, EventCause)> {
+    let mut events = vec![
+        (Event::bounce(BANNED_IP), OUTLOOK, EventCause::Ip),
+        (Event::bounce(BANNED_ACCOUNT), "bans.example", EventCause::Account),
+        (Event::bounce(FAILED_DMARC), "verifies.example", EventCause::Authentication),
+    ];
+    // The delays of Resend have no reply.
+    if kind != "resend" {
+        events.push((Event::delay(LIMITED_IP), "defers.example", EventCause::Ip));
+    }
+    events
+}
+
 #[tokio::test]
 #[ignore = "slow"]
-async fn bounces_that_are_not_the_fault_of_the_provider_move_nothing() {
+async fn with_every_kind_only_the_events_that_are_the_fault_of_the_provider_move_traffic() {
     let (service, mut chains) = start(KINDS, 0).await;
     let replays = chains.iter_mut().map(async |chain| {
         for (index, event) in harmless_events(chain.kind()).into_iter().enumerate() {
             chain.set_fault(PRIMARY, Fault::Reports(event));
             chain.expect(&service, PRIMARY, HITS_AT_ONE_DOMAIN, Some(&format!("harmless-{index}.example"))).await;
         }
-        // The demotion for a real block shows that the events before it were read.
-        chain.set_fault(PRIMARY, Fault::Reports(Event::bounce(BANNED_IP)));
-        chain.expect(&service, PRIMARY, HITS_AT_ONE_DOMAIN, Some(OUTLOOK)).await;
-        let demotion = chain.wait_until_demoted(&service, PRIMARY).await;
-        assert_eq!(demotion.scope.to_string(), format!("emails to {OUTLOOK}"), "{}", chain.name);
+        // The first demotion shows that the events before it were read.
+        let mut expected = Vec::new();
+        for (event, domain, cause) in harmful_events(chain.kind()) {
+            chain.set_fault(PRIMARY, Fault::Reports(event));
+            chain.expect(&service, PRIMARY, HITS_AT_ONE_DOMAIN, Some(domain)).await;
+            expected.push((format!("emails to {domain}"), DemotionReason::Cause(cause)));
+            let emails = Vec::from_iter(expected.iter().map(|(emails, _)| emails.as_str()));
+            chain.wait_until_demoted_for(&service, PRIMARY, &emails).await;
+        }
+        for demotion in chain.demotions(&service, PRIMARY).await {
+            assert!(expected.contains(&(demotion.emails(), demotion.reason)), "{}: {demotion:?}", chain.name);
+        }
+        chain.expect(&service, BACKUP, 1, Some(OUTLOOK)).await;
     });
     join_all(replays).await;
     service.finish(chains).await;
