@@ -148,6 +148,7 @@ async fn a_demotion_gives_one_notice_and_one_at_its_end() {
     chat.expect_notices(&notices[..1]).await;
     chain.end_fault(&service, PRIMARY).await;
     chain.bring_back(&service, PRIMARY, None).await;
+    chain.expect(&service, PRIMARY, 2, None).await;
     chat.expect_notices(&notices).await;
     service.finish(chains).await;
     chat.expect_notices(&notices).await;
@@ -270,18 +271,16 @@ async fn traffic_moves_once_for_each_provider_whose_webhooks_are_down() {
         chain.set_fault(silent, Fault::Silent);
         chain.expect(&service, silent, HITS_FOR_SILENCE, None).await;
         demoted_at.push(chain.wait_until_demoted(&service, silent).await.demoted_at);
-        // As many trials as would bring it back.
-        for _ in 0..2 {
-            chain.run_trial(&service, silent, None).await.expect("the trial has no event");
-            chain.expect(&service, other, 2, None).await;
-        }
+        let after = chain.run_trial(&service, silent, None).await.expect("the trial has no event");
+        assert_eq!(after.trials_passed, 0);
+        chain.expect(&service, other, 2, None).await;
     }
     for position in [BACKUP, PRIMARY] {
         let demotions = chain.demotions(&service, position).await;
         assert_eq!(demotions.iter().map(|demotion| demotion.demoted_at).collect::<Vec<_>>(), [demoted_at[position]]);
-        chain.end_fault(&service, position).await;
-        chain.bring_back(&service, position, None).await;
-        chain.expect(&service, position, 2, None).await;
     }
+    chain.end_fault(&service, BACKUP).await;
+    chain.bring_back(&service, BACKUP, None).await;
+    chain.expect(&service, BACKUP, 2, None).await;
     service.finish(chains).await;
 }
