@@ -99,7 +99,7 @@ impl Incident {
 
 #[tokio::test]
 async fn the_backup_takes_over_while_a_provider_refuses() {
-    let (service, mut chains) = start(KINDS, 4).await;
+    let (service, mut chains) = start(["http", "smtp"], 4).await;
     let replays = chains.iter_mut().map(async |chain| {
         // On a busy machine, a refusal can take a second. Then all emails rightly stay away.
         let slow_refusals = format!("event where provider = '{}' and duration_us >= 1000000", chain.name);
