@@ -240,6 +240,7 @@ fn late_emails_demote_only_where_a_stranger_cannot_have_caused_them() {
         // Domains that are always slow or do not exist, and one that was on time.
         ("30*silent@a 30*held@b wait", ""),
         ("7*silent@? wait", ""),
+        ("ok@gmail.com ok@yahoo.com ok@icloud.com 2*silent@a 2*silent@b 4*silent@? wait", ""),
         ("30*silent@? wait", "all emails, except to first: SILENT"),
         ("30*silent@?.gmail.com wait", ""),
         ("ok@a 30*silent@a wait", "emails to a: SILENT"),

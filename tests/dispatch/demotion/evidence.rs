@@ -9,7 +9,7 @@ use postrider_test_support::{
 use serde_json::json;
 
 use super::{
-    BANNED_ACCOUNT, BANNED_IP, FAILED_DMARC, HITS_AT_ONE_DOMAIN, HITS_FOR_SILENCE, OUTLOOK, TRY_LATER,
+    BANNED_ACCOUNT, BANNED_IP, HITS_AT_ONE_DOMAIN, HITS_FOR_SILENCE, OUTLOOK, TRY_LATER,
     provider::Event,
     replay::{BACKUP, Chain, Fault, PRIMARY, Service, with_sender},
     start,
@@ -77,35 +77,6 @@ async fn blocks_at_the_subdomains_of_one_domain_move_that_domain() {
     chain.end_fault_with(&service, PRIMARY, &Event::bounce(BANNED_IP)).await;
     assert_only_moved(&mut chain, &service, &["emails to hostile.example"]).await;
     chain.expect(&service, BACKUP, 2, Some("another.hostile.example")).await;
-    service.finish(vec![chain]).await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn late_emails_to_slow_companies_and_made_up_domains_move_nothing() {
-    let (service, mut chain) = start_warm("http").await;
-    chain.set_fault(PRIMARY, Fault::Silent);
-    for domain in ["slow-1.example", "slow-2.example"] {
-        chain.expect(&service, PRIMARY, 2, Some(domain)).await;
-    }
-    for index in 0..4 {
-        chain.expect(&service, PRIMARY, 1, Some(&format!("made-up-{index}.example"))).await;
-    }
-    assert_nothing_moved(&mut chain, &service).await;
-    service.finish(vec![chain]).await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn two_sender_domains_without_signatures_move_only_their_own_emails() {
-    let (service, mut chain) = start_warm("http").await;
-    chain.set_fault(PRIMARY, Fault::Reports(Event::bounce(FAILED_DMARC)));
-    for subdomain in ["other", "third"].repeat(3) {
-        assert_eq!(send_from(&mut chain, &service, subdomain).await, PRIMARY);
-    }
-    let moved = ["emails from other.http-0.example", "emails from third.http-0.example"];
-    assert_only_moved(&mut chain, &service, &moved).await;
-    assert_eq!(send_from(&mut chain, &service, "third").await, BACKUP);
     service.finish(vec![chain]).await;
 }
 

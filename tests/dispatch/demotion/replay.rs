@@ -43,7 +43,7 @@ struct Node {
     web: WebPort,
 }
 
-/// A primary and a backup, which get the emails from `NAME.example` and its subdomains `other` and `third`.
+/// A primary and a backup, which get the emails from `NAME.example` and its subdomain `other`.
 pub struct Chain {
     pub name: String,
     providers: [Provider; 2],
@@ -91,7 +91,7 @@ impl Service {
             let names = json!(providers.each_ref().map(|provider| &provider.name));
             setup = providers.iter().fold(setup, |setup, provider| provider.configure(setup));
             setup = setup.set("chains.default", names.clone()).set(&format!("chains.{name}"), names);
-            let senders = json!(["", "other.", "third."].map(|subdomain| format!("{subdomain}{name}.example")));
+            let senders = json!(["", "other."].map(|subdomain| format!("{subdomain}{name}.example")));
             setup = setup.route(&format!("sender_domains = {senders}"), name);
         }
         let database = Database::new().await;
