@@ -161,6 +161,25 @@ async fn only_a_few_diverted_messages_queue_for_a_busy_provider_and_an_urgent_on
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_suspended_provider_gets_no_message_that_has_waited_for_a_throttling_or_failing_backup() {
+    for backup in [throttled(1), throttled(3), throttled(3_600), down()] {
+        let test = with_backup(Suspended, settings());
+        test.mock("b").will([backup.clone()]);
+        for _ in 0..2 {
+            test.send(having_waited(offer(1))).await;
+        }
+        assert_eq!(test.mock("a").calls(), 0, "{backup:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_backup_that_is_blocked_itself_is_still_better_than_a_suspended_provider() {
+    let test = with_backup(Suspended, settings());
+    set_demotions(&test, "b", vec![demotion(Blocked)], 1);
+    assert_eq!(tried(&test.send(offer(1)).await), "b");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_suspended_provider_gets_no_retry_and_no_copy() {
     let test = with_backup(Suspended, settings());
     for offer in [offer(1).first_at("a"), offer(1).last_at("b")] {

@@ -1,9 +1,6 @@
 //! Emails wait rather than go to a provider that would drop them. Each test runs two processes.
 
-use std::{
-    sync::{Arc, Mutex},
-    time::Duration,
-};
+use std::time::Duration;
 
 use axum::{
     Json, Router,
@@ -32,7 +29,7 @@ use tokio::{
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{
-    LIMITED_IP, OUTLOOK, REFUSED,
+    OUTLOOK, REFUSED,
     provider::{Event, Provider},
 };
 
@@ -43,8 +40,6 @@ const BACKUP: &str = "backup";
 #[derive(Clone, Copy, PartialEq)]
 enum Answer {
     Accepts,
-    /// It accepts two emails a second, and answers others with 429.
-    AcceptsTwoASecond,
     /// It answers 429.
     Throttles,
     /// It answers 503.
@@ -63,12 +58,11 @@ struct Backup {
 impl Backup {
     async fn start(first: Answer) -> Self {
         let (answer, answers) = watch::channel(first);
-        let accepted_at = Arc::new(Mutex::new(Vec::new()));
         let respond = move |_body: String| {
-            let (mut answers, accepted_at) = (answers.clone(), accepted_at.clone());
+            let mut answers = answers.clone();
             async move {
                 let answer = *answers.wait_for(|answer| *answer != Answer::Hangs).await.unwrap();
-                Self::respond(answer, &mut accepted_at.lock().unwrap())
+                Self::respond(answer)
             }
         };
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -78,16 +72,12 @@ impl Backup {
         Self { url, answer, _serving: AbortOnDropHandle::new(serving) }
     }
 
-    fn respond(answer: Answer, accepted_at: &mut Vec<Instant>) -> Response {
-        accepted_at.retain(|at| at.elapsed() < Duration::from_secs(1));
-        if answer == Answer::Fails {
-            return StatusCode::SERVICE_UNAVAILABLE.into_response();
+    fn respond(answer: Answer) -> Response {
+        match answer {
+            Answer::Fails => StatusCode::SERVICE_UNAVAILABLE.into_response(),
+            Answer::Throttles => (StatusCode::TOO_MANY_REQUESTS, [("retry-after", "1")]).into_response(),
+            Answer::Accepts | Answer::Hangs => Json(json!({"id": "mail"})).into_response(),
         }
-        if answer == Answer::Throttles || (answer == Answer::AcceptsTwoASecond && accepted_at.len() >= 2) {
-            return (StatusCode::TOO_MANY_REQUESTS, [("retry-after", "1")]).into_response();
-        }
-        accepted_at.push(Instant::now());
-        Json(json!({"id": "mail"})).into_response()
     }
 
     fn will(&self, answer: Answer) {
@@ -208,17 +198,6 @@ fn demotion(scope: DemotionScope, cause: EventCause) -> Demotion {
 }
 
 #[tokio::test]
-async fn a_suspended_account_gets_nothing_while_the_backup_throttles() {
-    let backup = Backup::start(Answer::AcceptsTwoASecond).await;
-    let pair = Pair::start_suspended(Setup::new().http(BACKUP, &backup.url)).await;
-    for _ in 0..3 {
-        let burst = pair.send(10, "example.net", Priority::Normal).await;
-        pair.expect_through(BACKUP, &burst).await;
-    }
-    pair.finish().await.assert_no_duplicate();
-}
-
-#[tokio::test]
 async fn a_suspended_account_gets_nothing_while_the_backup_is_down() {
     let backup = Backup::start(Answer::Fails).await;
     let setup = Setup::new()
@@ -227,31 +206,13 @@ async fn a_suspended_account_gets_nothing_while_the_backup_is_down() {
         .set("providers.backup.breaker.open_for", "1s")
         .set("providers.backup.breaker.open_longest", "2s");
     let pair = Pair::start_suspended(setup).await;
-    let outage = sleep(Duration::from_secs(10));
-    let mut ids = pair.send(20, "example.net", Priority::Normal).await;
+    let mut ids = pair.send(6, "example.net", Priority::Normal).await;
     pair.expect_waiting(&ids, "the account is suspended").await;
-    outage.await;
+    // Longer than `slow_after`, and than the circuit stays open.
+    sleep(Duration::from_secs(3)).await;
 
     backup.will(Answer::Accepts);
-    ids.extend(pair.send(16, "example.net", Priority::Normal).await);
-    pair.expect_through(BACKUP, &ids).await;
-    pair.finish().await.assert_no_duplicate();
-}
-
-#[tokio::test]
-async fn a_suspended_account_gets_nothing_while_one_receiver_defers_the_backup() {
-    let mut backup = Provider::start(BACKUP.to_owned(), "http", 0).await;
-    let pair = Pair::start_suspended(backup.configure(Setup::new())).await;
-    for index in 0..3 {
-        let to = format!("deferred-{index}@{OUTLOOK}");
-        let ids = [pair.processes[0].send(email_to(&to)).await];
-        pair.expect_through(BACKUP, &ids).await;
-        let sent = backup.take_accepted(&ids[0], &to).await;
-        pair.report(&backup, &sent, &Event::delay(LIMITED_IP)).await;
-    }
-    pair.wait_until_known(BACKUP, 1).await;
-
-    let ids = pair.send(40, OUTLOOK, Priority::Normal).await;
+    ids.extend(pair.send(4, "example.net", Priority::Normal).await);
     pair.expect_through(BACKUP, &ids).await;
     pair.finish().await.assert_no_duplicate();
 }
