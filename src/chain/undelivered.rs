@@ -124,3 +124,30 @@ fn describe(email: UndeliveredEmail) -> String {
     };
     format!("asked last: an email to this address was blocked or deferred at {at} because of {cause}")
 }
+
+#[cfg(test)]
+mod tests {
+    use time::{Duration, OffsetDateTime};
+
+    use super::*;
+    use crate::test_support::{TestChain, message, offer};
+
+    #[tokio::test(start_paused = true)]
+    async fn providers_that_both_bounce_an_address_take_turns() {
+        let test = TestChain::with_names(["a", "b"]);
+        // Only a provider that has worked stands in for another.
+        test.send(offer(1)).await;
+        test.send(offer(1).only_at("b")).await;
+
+        let start = OffsetDateTime::now_utc() - Duration::MINUTE;
+        for (seconds, expected) in (0..).zip(["a", "b", "a", "b"]) {
+            let message = message(1);
+            assert_eq!(test.chain.first_for_new(&message), Some(ProviderName::new(expected)), "email {seconds}");
+            let round = test.send(offer(1)).await;
+            assert_eq!(round.attempts[0].provider, Some(ProviderName::new(expected)), "email {seconds}");
+            let at = start + Duration::seconds(seconds);
+            let bounced = UndeliveredEmail { message_id: message.id.as_uuid(), at, cause: Some(EventCause::Ip) };
+            test.providers.undelivered.insert(expected, "reader0@example.net", bounced);
+        }
+    }
+}

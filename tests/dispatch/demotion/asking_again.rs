@@ -174,21 +174,6 @@ async fn a_person_whose_code_is_held_gets_the_backup_after_a_minute() {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn providers_that_both_bounce_an_address_take_turns() {
-    let (mut site, database) = (Site::new().await, Database::new().await);
-    let process = Process::start(&database, &site.setup()).await;
-    for position in [PRIMARY, BACKUP, PRIMARY] {
-        let (_, sent) = site.expect(&process, ADA, position).await;
-        site.report(process.events_address().await, position, &sent, &Event::bounce(BANNED_IP)).await;
-        sleep(AFTER_A_BLOCK).await;
-    }
-    site.expect(&process, ADA, BACKUP).await;
-    process.finish().await;
-    site.assert_no_copy();
-}
-
-#[tokio::test]
-#[ignore = "slow"]
 async fn an_email_stays_with_a_provider_whose_backup_is_not_shown_as_working() {
     let primary = Provider::start("primary".to_owned(), "smtp", 0).await;
     let (mut site, database) = (Site::with_primary(primary).await, Database::new().await);
