@@ -1,4 +1,6 @@
 //! Drives the rules of demotion with seeded traffic. `make simulation` prints the figures of the README in this folder.
+//!
+//! Some tests run a sample of their cases. The tests `..._at_every_size` of `make simulation` run all of them.
 
 mod incidents;
 mod provider;
@@ -11,7 +13,7 @@ use postrider_email::delivery::EventCause::{Account, Authentication, Ip};
 use postrider_shared_health::{Demotion, DemotionStrength};
 
 use self::{
-    incidents::{BLOCK, CASES, Course, HOSTED_BLOCK, LOSES_A_FIFTH, SILENCE, SUSPENSION, warm_world},
+    incidents::{BLOCK, CASES, Case, Course, HOSTED_BLOCK, LOSES_A_FIFTH, SILENCE, SUSPENSION, warm_world},
     provider::{Effect, Incident, Reporting},
     traffic::{
         BURST_AT, DAY, HOSTILE_DOMAINS, HOUR, LARGEST_DOMAIN, MINUTE, SECOND_DOMAIN, SECOND_SENDER_DOMAIN,
@@ -42,23 +44,33 @@ const ATTACKS: [Effect; 6] = [
 
 const NOON: Duration = Duration::from_hours(12);
 
+/// Ordinary traffic: the emails a day, when it starts, and how long it lasts.
+const QUIET_DAYS: (u32, Duration, Duration) = (100, Duration::ZERO, Duration::from_hours(3 * 24));
+const BURST: (u32, Duration, Duration) = (10_000, BURST_AT.saturating_sub(HOUR), Duration::from_hours(2));
+
 #[test]
 #[ignore = "slow"]
 fn ordinary_traffic_moves_no_email_and_is_never_critical() {
-    for reporting in REPORTING {
-        for (per_day, start, time) in [(100, Duration::ZERO, 3 * DAY), (10_000, BURST_AT - HOUR, 2 * HOUR)] {
-            let world = run_ordinary(per_day, reporting, start, time, 1);
-            // A provider is demoted once at most before Postrider has seen that it posts in batches.
-            let allowed = usize::from(reporting == Reporting::InBatches);
-            assert!(world.primary.started.len() <= allowed, "{reporting:?}: {}", started(&world));
-        }
+    for (reporting, traffic) in REPORTING.into_iter().zip([QUIET_DAYS, BURST].into_iter().cycle()) {
+        assert_nothing_moves(reporting, traffic);
     }
+}
+
+fn assert_nothing_moves(reporting: Reporting, (per_day, start, time): (u32, Duration, Duration)) {
+    let world = run_ordinary(per_day, reporting, start, time, 1);
+    // A provider is demoted once at most before Postrider has seen that it posts in batches.
+    let allowed = usize::from(reporting == Reporting::InBatches);
+    assert!(world.primary.started.len() <= allowed, "{reporting:?}: {}", started(&world));
 }
 
 #[test]
 #[ignore = "slow"]
-fn each_incident_moves_traffic_until_it_ends() {
-    for case in CASES {
+fn an_incident_moves_traffic_until_it_ends() {
+    assert_few_are_hit(&[SILENCE, BLOCK]);
+}
+
+fn assert_few_are_hit(cases: &[Case]) {
+    for case in cases {
         let course = case.run(100, NOON, 1);
         assert!(course.hit <= 60, "{}: {} emails were hit", case.incident.name, course.hit);
     }
@@ -67,20 +79,25 @@ fn each_incident_moves_traffic_until_it_ends() {
 #[test]
 #[ignore = "slow"]
 fn a_small_backup_makes_emails_wait_and_not_go_back() {
-    for (case, per_step) in [(SUSPENSION, 2), (SILENCE, 3), (BLOCK, 1)] {
-        for is_down in [false, true] {
-            let mut world = warm_world(10_000, Reporting::Everything, NOON, 1);
-            case.run_until_moved(&mut world);
-            let hit = world.primary.hit;
-            let down = Capacity::Down(world.now, world.now + 4 * MINUTE);
-            world.backup_capacity = if is_down { down } else { Capacity::Throttled(per_step) };
-            world.run_for(HOUR);
-            world.run_until(HOUR, |world| !world.has_waiting_emails()).expect("the backup catches up");
-            let run = format!("{}, {:?}", case.incident.name, world.backup_capacity);
-            assert!(world.waited > 0, "{run}");
-            assert_eq!(world.primary.hit, hit, "{run}");
-        }
-    }
+    assert_emails_wait(&SILENCE, |_| Capacity::Throttled(3));
+    assert_emails_wait(&BLOCK, short_outage);
+}
+
+fn short_outage(now: Duration) -> Capacity {
+    Capacity::Down(now, now + 4 * MINUTE)
+}
+
+/// `capacity` gives that of the backup from the time at which traffic has moved.
+fn assert_emails_wait(case: &Case, capacity: impl FnOnce(Duration) -> Capacity) {
+    let mut world = warm_world(10_000, Reporting::Everything, NOON, 1);
+    case.run_until_moved(&mut world);
+    let hit = world.primary.hit;
+    world.backup_capacity = capacity(world.now);
+    world.run_for(HOUR);
+    world.run_until(HOUR, |world| !world.has_waiting_emails()).expect("the backup catches up");
+    let run = format!("{}, {:?}", case.incident.name, world.backup_capacity);
+    assert!(world.waited > 0, "{run}");
+    assert_eq!(world.primary.hit, hit, "{run}");
 }
 
 #[test]
@@ -137,7 +154,11 @@ fn a_block_at_the_receiver_of_many_companies_leaves_the_mailbox_providers_where_
 #[test]
 #[ignore = "slow"]
 fn a_fault_of_one_sender_domain_moves_only_its_emails() {
-    for effect in [Effect::Bounced(Authentication), Effect::Bounced(Account), Effect::Held] {
+    assert_one_sender_moves(&[Effect::Held]);
+}
+
+fn assert_one_sender_moves(effects: &[Effect]) {
+    for &effect in effects {
         let mut world = World::new(1_000, Reporting::Everything, NOON, 1);
         world.has_two_senders = true;
         world.run_for(6 * HOUR);
@@ -167,8 +188,14 @@ fn a_pause_of_the_webhooks_is_not_critical() {
 #[test]
 #[ignore = "slow"]
 fn a_hostile_user_moves_only_the_emails_to_their_own_domains() {
-    for (seed, effect) in (0..).zip(ATTACKS) {
-        let world = run_attack(100, Reporting::Everything, effect, seed);
+    assert_only_hostile_domains_move(&[0, 4]);
+}
+
+/// Each seed is also the index of its attack.
+fn assert_only_hostile_domains_move(seeds: &[u8]) {
+    for &seed in seeds {
+        let effect = ATTACKS[usize::from(seed)];
+        let world = run_attack(100, Reporting::Everything, effect, seed.into());
         let is_hostile = |domain: Option<&str>| domain.is_some_and(|domain| HOSTILE_DOMAINS.contains(&domain));
         let started = &world.primary.started;
         assert!(!started.is_empty(), "{effect:?}");
@@ -183,6 +210,10 @@ fn a_hostile_user_moves_only_the_emails_to_their_own_domains() {
 #[test]
 #[ignore = "slow"]
 fn months_of_traffic_at_every_size() {
+    for reporting in REPORTING {
+        assert_nothing_moves(reporting, QUIET_DAYS);
+        assert_nothing_moves(reporting, BURST);
+    }
     eprintln!("| emails a day | the provider posts | days | demotions for a domain | for more | emails moved |");
     for (per_day, (runs, days)) in SIZES.into_iter().zip([(30, 30), (1, 30), (1, 2)]) {
         for reporting in REPORTING {
@@ -201,6 +232,7 @@ fn months_of_traffic_at_every_size() {
 #[test]
 #[ignore = "slow"]
 fn hostile_users_at_every_size() {
+    assert_only_hostile_domains_move(&[0, 1, 2, 3, 4, 5]);
     eprintln!("| emails a day | attacks | of which other domains moved | and a mailbox provider |");
     for (per_day, seeds) in SIZES.into_iter().zip([36, 12, 1]) {
         let (mut attacks, mut moved_others, mut moved_all) = (0, 0, 0);
@@ -223,6 +255,12 @@ fn hostile_users_at_every_size() {
 #[ignore = "slow"]
 fn incidents_at_every_size() {
     const RUNS: u32 = 21;
+    assert_few_are_hit(&CASES);
+    assert_one_sender_moves(&[Effect::Bounced(Authentication), Effect::Bounced(Account), Effect::Held]);
+    for (case, per_step) in [(SUSPENSION, 2), (SILENCE, 3), (BLOCK, 1)] {
+        assert_emails_wait(&case, |_| Capacity::Throttled(per_step));
+        assert_emails_wait(&case, short_outage);
+    }
     eprintln!("| the provider | emails a day | emails hit | minutes until moved | hit later | critical | until back |");
     let mut misses = Vec::new();
     for case in CASES {
