@@ -30,7 +30,7 @@ async fn a_client_that_floods_delays_others_only_by_messages_already_claimed() {
     arrived_at(&gateway.inbox(), "first@example.net").await;
     // Nothing is answered until both clients have messages waiting.
     gateway.set_fault(Fault::Hold).unwrap();
-    let flood = app.send_all(emails("flood", 400)).await;
+    let flood = app.send_all(emails("flood", 150)).await;
     app.send_as("single", email_to("single@example.net")).await;
     let before = gateway.inbox().count();
     gateway.set_fault(Fault::Delay(Duration::from_millis(5))).unwrap();

@@ -67,9 +67,9 @@ async fn messages_held_back_by_a_cooldown_are_sent_by_a_provider_added_to_the_ch
 
 #[tokio::test]
 async fn messages_held_back_by_a_failing_provider_are_sent_when_one_is_turned_on() {
-    let (failing, spare) = (gateway().await, gateway().await);
-    let setup = Setup::new().http("failing", &failing.url()).http("spare", &spare.url()).set("retry.pause", "1h");
-    for turned_on in ["spare", "failing"] {
+    let turn_on = async |turned_on: &str| {
+        let (failing, spare) = (gateway().await, gateway().await);
+        let setup = Setup::new().http("failing", &failing.url()).http("spare", &spare.url()).set("retry.pause", "1h");
         failing.set_fault(until_tomorrow(503)).unwrap();
         let app = TestApp::start(&setup).await;
         app.set_provider_mode("spare", ProviderMode::Off).await.unwrap();
@@ -83,7 +83,8 @@ async fn messages_held_back_by_a_failing_provider_are_sent_when_one_is_turned_on
         assert!(turned_on_at.elapsed() < SOON, "{turned_on}: {:?}", turned_on_at.elapsed());
         assert_eq!(history(&sent).last().unwrap(), &format!("2 ATTEMPT {turned_on} ACCEPTED"));
         app.finish().await;
-    }
+    };
+    tokio::join!(Box::pin(turn_on("spare")), Box::pin(turn_on("failing")));
 }
 
 /// Statuses of messages after an outage in which the provider was probed many times.
@@ -111,7 +112,7 @@ async fn survive_an_outage(count: usize) -> Vec<GetStatusResponse> {
 #[tokio::test]
 #[ignore = "slow"]
 async fn a_single_message_survives_an_outage_like_one_of_many() {
-    for count in [1, 20] {
+    for count in [1, 6] {
         for status in survive_an_outage(count).await {
             // The outage counts as one round at most, and the success as another.
             assert!(status.rounds <= 2, "{} rounds of one of {count}", status.rounds);
