@@ -1,6 +1,6 @@
 //! A process adds a check to its own `Evidence`, and `save_check.sql` adds it to the stored one. Both must agree.
 
-use std::time::Duration;
+use std::{mem, time::Duration};
 
 use postrider_email::delivery::{
     Check, CheckStep, DomainCoverage, HealthCause, ProviderName, ProviderSignal, SenderDomains, StepResult,
@@ -57,22 +57,36 @@ fn check(kind: &str) -> Check {
 async fn any_three_checks_leave_the_same_evidence_in_memory_and_in_the_database() {
     let database = Database::new().await;
     let checks = &database.store.checks;
-    let pairs = KINDS.into_iter().flat_map(|first| KINDS.map(|second| (first, second)));
-    for kinds in pairs.flat_map(|(first, second)| KINDS.map(|third| [first, second, third])) {
-        let name = kinds.join(", ");
-        let mut local = Evidence::default();
-        for (minutes, kind) in (1..).zip(kinds) {
-            let finished = FinishedCheck {
-                check: &check(kind),
-                began_at: START + time::Duration::minutes(if kind.starts_with("late") { 0 } else { minutes }),
-                duration: Duration::from_secs(if matches!(kind, "slow" | "inconclusive") { 15 } else { 0 }),
-                is_first: matches!(kind, "first" | "refused"),
-            };
-            local.record_check(finished);
-            checks.save_check(&ProviderName::new(&name), finished).await.unwrap();
+    // Each series of checks is a provider. It continues a copy of a shorter series, so no check is saved twice.
+    let copy = "insert into provider_check
+        select longer.*
+        from provider_check as known, unnest($1::text[]) as kind,
+            jsonb_populate_record(known, jsonb_build_object('provider', known.provider || ', ' || kind)) as longer
+        where known.provider = any ($2::text[])";
+    let mut series = vec![("no check".to_owned(), Evidence::default())];
+    for minutes in 1..=3 {
+        let shorter = Vec::from_iter(series.iter().map(|(name, _)| name.clone()));
+        sqlx::query(copy).bind(KINDS.to_vec()).bind(shorter).execute(&database.sql).await.unwrap();
+        for (earlier, evidence) in mem::take(&mut series) {
+            for kind in KINDS {
+                let finished = FinishedCheck {
+                    check: &check(kind),
+                    began_at: START + time::Duration::minutes(if kind.starts_with("late") { 0 } else { minutes }),
+                    duration: Duration::from_secs(if matches!(kind, "slow" | "inconclusive") { 15 } else { 0 }),
+                    is_first: matches!(kind, "first" | "refused"),
+                };
+                let name = format!("{earlier}, {kind}");
+                let mut local = evidence.clone();
+                local.record_check(finished);
+                checks.save_check(&ProviderName::new(&name), finished).await.unwrap();
+                series.push((name, local));
+            }
         }
-        let stored = checks.records(&[&name]).await.unwrap().remove(&name).unwrap().evidence;
-        assert!(stored == local, "the evidence differs after: {name}");
+        let names = Vec::from_iter(series.iter().map(|(name, _)| name.as_str()));
+        let stored = checks.records(&names).await.unwrap();
+        for (name, local) in &series {
+            assert!(stored[name.as_str()].evidence == *local, "the evidence differs after: {name}");
+        }
     }
 }
 
