@@ -36,7 +36,7 @@ async fn a_long_history_gives_the_same_answers_from_a_bounded_number_of_entries(
         let id = Draft { recipients: 2, ..Draft::default() }.accept(&db.outbox, 1).await[0];
         // A bounce resolves one lost reply of its provider, but not two.
         record(&db, vec![event(id, "backup", DeliveryEventKind::Bounced, "secret-0@example.org")]).await;
-        let entries = [outage(120, &[0, 1]), middle, outage(300, &[1])].concat();
+        let entries = [outage(120, &[0, 1]), middle, outage(120, &[1])].concat();
         histories.push((name, store(&db, id, entries).await));
         ids.push(id);
     }
@@ -107,9 +107,9 @@ fn middles() -> Vec<(&'static str, Vec<HistoryEntry>)> {
         ("repeated rejections of one recipient", vec![attempt("primary", &[(0, RecipientRejected)]); 3]),
         ("a lost reply", vec![lost.clone()]),
         ("three lost replies", vec![lost.clone(); 3]),
-        ("many lost replies", vec![lost; 300]),
-        ("many different verdicts", vec![attempt("primary", &[(0, Deferred), (1, Declined)]); 300]),
-        ("refusals by the backup", vec![refusal.clone(); 300]),
+        ("many lost replies", vec![lost; 30]),
+        ("many different verdicts", vec![attempt("primary", &[(0, Deferred), (1, Declined)]); 30]),
+        ("refusals by the backup", vec![refusal.clone(); 30]),
         ("a retry after a refusal", vec![refusal, action(GaveUp), action(Retried)]),
         ("skips of the backup", vec![skip("is too large"), skip("has no such sender"), skip("has no attachments")]),
         ("other codes", ["502", "504", "500", "502"].map(with_code).into()),

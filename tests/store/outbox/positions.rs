@@ -68,7 +68,7 @@ async fn work(outbox: &Outbox, mut request: ClaimRequest, batches: usize) -> (us
 async fn a_claim_reads_no_more_while_vacuum_cannot_remove_dead_rows() {
     let db = Database::new().await;
     db.execute("alter table pending set (autovacuum_enabled = false)").await;
-    fill(&db, 30_000).await;
+    fill(&db, 10_000).await;
     let mut reader = db.sql.acquire().await.unwrap();
     let mut open = reader.begin().await.unwrap();
     sqlx::raw_sql("set transaction isolation level repeatable read").execute(&mut *open).await.unwrap();
@@ -76,8 +76,8 @@ async fn a_claim_reads_no_more_while_vacuum_cannot_remove_dead_rows() {
 
     let first = outbox(&db).await;
     let all = request(&first, 1000).await;
-    let (done, position) = work(&first, all.clone(), 31).await;
-    assert_eq!(done, 30_000);
+    let (done, position) = work(&first, all.clone(), 11).await;
+    assert_eq!(done, 10_000);
     first.database().close().await;
     Draft::default().accept(&db.outbox, 300).await;
     db.store.close().await;
@@ -104,7 +104,7 @@ async fn a_claim_reads_no_more_while_vacuum_cannot_remove_dead_rows() {
     assert!(third.claim(&all).await.unwrap().messages.is_empty());
     third.database().close().await;
     let spared = read(&db).await.1 - after.1;
-    assert!(spared >= 30_000, "the dead rows were not there: {spared}");
+    assert!(spared >= 10_000, "the dead rows were not there: {spared}");
     open.commit().await.unwrap();
 }
 

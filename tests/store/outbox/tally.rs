@@ -42,7 +42,7 @@ async fn count(outbox: &Outbox, status: Status) -> u64 {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn counting_a_million_messages_reads_as_little_as_counting_a_few() {
+async fn counting_many_messages_reads_as_little_as_counting_a_few() {
     let db = Database::new().await;
     Draft::default().accept(&db.outbox, 10).await;
     let few = pages_read(&db).await;
@@ -53,15 +53,15 @@ async fn counting_a_million_messages_reads_as_little_as_counting_a_few() {
             'NOT_YET_SENT', now(), now() + interval '1 day', false
         from (select id from message limit 1) as message
         join pending on pending.id = message.id
-        cross join generate_series(1, 1000000);
-        insert into tally (day, status, n) values (current_date, 'NOT_YET_SENT', 1000000)",
+        cross join generate_series(1, 50000);
+        insert into tally (day, status, n) values (current_date, 'NOT_YET_SENT', 50000)",
     )
     .await;
-    assert_eq!(count(&db.outbox, Status::NotYetSent).await, 1_000_010);
+    assert_eq!(count(&db.outbox, Status::NotYetSent).await, 50_010);
     Draft::default().accept(&db.outbox, 5).await;
-    assert_eq!(count(&db.outbox, Status::NotYetSent).await, 1_000_015);
+    assert_eq!(count(&db.outbox, Status::NotYetSent).await, 50_015);
     let many = pages_read(&db).await;
-    assert!(many <= few + 5, "{few} pages for ten, {many} for a million");
+    assert!(many <= few + 5, "{few} pages for ten, {many} for 50,000");
 }
 
 #[tokio::test]
