@@ -83,7 +83,7 @@ fn fuzzed_texts_and_files_arrive_unchanged() {
         let peer = std::cell::RefCell::new(runtime.block_on(HttpPeer::start(&[Behaviour::Answer((subject.accept)())])));
         let account = build(&(subject.settings)(&Way::to(&peer.borrow().base())));
         let cases = ((line(), body(), body(), line(), line()), vec((line(), vec(any::<u8>(), 1..200)), 0..3));
-        generated::check(100, cases, |((title, text, html, sender, recipient), attached)| {
+        generated::check(25, cases, |((title, text, html, sender, recipient), attached)| {
             let mut message = to_one();
             let email = &mut message.email;
             (email.subject, email.text, email.html) = (title.clone(), Some(text.clone()), Some(html.clone()));

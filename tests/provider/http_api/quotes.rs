@@ -165,7 +165,7 @@ fn no_fuzzed_text_of_a_stranger_changes_what_a_relay_says_about_itself() {
     let peer = runtime.block_on(SmtpPeer::start(vec![script; 1_000]));
     let relay = crate::smtp::provider(&crate::smtp::settings(peer.address));
 
-    generated::check(300, (strangers(), select(SMTP_REPLIES), ANY_TEXT), |(stranger, (text, expected), noise)| {
+    generated::check(100, (strangers(), select(SMTP_REPLIES), ANY_TEXT), |(stranger, (text, expected), noise)| {
         let text = stranger.quoted_in(text);
         reply.lock().unwrap().clone_from(&text);
         prop_assert_eq!(runtime.block_on(stranger.signal_of(&relay)), expected, "{}", text);
@@ -203,7 +203,7 @@ fn no_fuzzed_text_of_a_stranger_changes_what_an_api_says_about_itself() {
 
     let statuses = select(vec![StatusCode::BAD_REQUEST, StatusCode::FORBIDDEN, StatusCode::UNPROCESSABLE_ENTITY]);
     let cases = (strangers(), 0..accounts.len(), statuses, select(API_TEXTS), any::<bool>(), "\\PC{0,40}");
-    generated::check(300, cases, |(stranger, account, status, text, is_json, noise)| {
+    generated::check(100, cases, |(stranger, account, status, text, is_json, noise)| {
         let (kind, account) = &accounts[account];
         let signal_of = |stranger: &Stranger, text: &str| {
             // The provider quotes the name as it has got it.

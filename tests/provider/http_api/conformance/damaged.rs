@@ -1,7 +1,7 @@
 //! Valid emails, damaged as real programs do. Each is refused for a reason that no repair helps with, or arrives at every
 //! kind of provider.
 //!
-//! The cases are always the same. `POSTRIDER_DAMAGE_SEED` chooses others.
+//! The cases are always the same. `POSTRIDER_DAMAGE_SEED` chooses others, and more of them.
 
 use std::{collections::HashSet, env, slice};
 
@@ -33,7 +33,9 @@ use crate::{
     smtp,
 };
 
-const CASES: usize = 150;
+/// Enough for each kind of damage alone, each reason for a refusal, and three signed emails.
+const CASES: usize = REPAIRABLE.len() + 30;
+const CASES_WITH_SEED: usize = 150;
 const SEED: u64 = 1;
 const GREETING: &str = "Your order is on its way.";
 const PDF: &[u8] = b"%PDF-1.7\n\0\xff";
@@ -220,10 +222,12 @@ async fn a_damaged_email_is_refused_for_a_good_reason_or_sent_by_every_kind_of_p
         let peer = HttpPeer::start(&[Behaviour::Answer((subject.accept)())]).await;
         accounts.push((subject, build(&(subject.settings)(&Way::to(&peer.base()))), peer));
     }
-    let server = SmtpPeer::start((0..CASES).map(|_| Script::default().on("EHLO", say("250 peer")))).await;
+    let seed: Option<u64> = env::var("POSTRIDER_DAMAGE_SEED").ok().map(|seed| seed.parse().unwrap());
+    let cases = if seed.is_some() { CASES_WITH_SEED } else { CASES };
+    let server = SmtpPeer::start((0..cases).map(|_| Script::default().on("EHLO", say("250 peer")))).await;
     let relay = smtp::provider(&smtp::settings(server.address));
-    let mut rng = StdRng::seed_from_u64(env::var("POSTRIDER_DAMAGE_SEED").map_or(SEED, |seed| seed.parse().unwrap()));
-    for case in 0..CASES {
+    let mut rng = StdRng::seed_from_u64(seed.unwrap_or(SEED));
+    for case in 0..cases {
         let (specimen, refusal) = damaged(case, &mut rng);
         let shown = format!("case {case}: {:.3000}", specimen.data().escape_ascii().to_string());
         let message = match (specimen.submit(), refusal) {
