@@ -38,6 +38,10 @@ use super::mappings::{azure, cloudflare, smtp2go};
 const EMAILS: [&str; 7] = ["logo", "invoice", "invitation", "no-subject", "60-recipients", "second-sender", "12-mb"];
 const WAYS: [&str; 2] = ["grpc", "smtp"];
 
+/// The kinds that get the large email by SMTP too: those that take MIME, and two that need a conversion. One of those
+/// is too small for it.
+const LARGE_BY_SMTP: [&str; 6] = ["smtp", "mailgun", "ses", "graph", "sendgrid", "postmark"];
+
 /// The default `message_size_limit` of Postfix.
 const RELAY_MAX_BYTES: usize = 10_240_000;
 
@@ -72,7 +76,9 @@ async fn the_prediction_for_small_emails_at_brevo_holds_in_an_outage() {
 #[ignore = "slow"]
 async fn the_prediction_for_every_built_in_kind_of_backup_holds_in_an_outage() {
     for kind in subjects().filter(|subject| !subject.is_mapped()).map(|subject| subject.kind).chain(["smtp"]) {
-        assert_predictions(kind, &EMAILS).await;
+        // The test above has the other emails at Brevo.
+        let emails: &[&'static str] = if kind == "brevo" { &["12-mb"] } else { &EMAILS };
+        assert_predictions(kind, emails).await;
     }
 }
 
@@ -326,7 +332,8 @@ async fn assert_predictions(kind: &str, emails: &[&'static str]) {
         Some(subject) => with_api(setup, subject, &tokens).await,
         None => setup.smtp("backup", second_relay.address()),
     };
-    let cells = cells(emails);
+    let mut cells = cells(emails);
+    cells.retain(|cell| cell.email != "12-mb" || cell.way == "grpc" || LARGE_BY_SMTP.contains(&kind));
     for chain in cells.iter().map(Cell::chain) {
         let condition = format!("sender_domains = [\"{chain}.example\"]");
         setup = setup.set(&format!("chains.{chain}"), ["relay", "backup"]).route(&condition, &chain);
