@@ -72,19 +72,14 @@ async fn after_traffic() -> (Traffic, Metrics) {
     (traffic, metrics)
 }
 
-#[tokio::test]
-#[ignore = "slow"]
-#[cfg(target_os = "linux")]
-async fn every_metric_that_is_relied_on_exists_and_no_other() {
-    let (traffic, metrics) = after_traffic().await;
-
+fn assert_every_metric_that_is_relied_on_exists_and_no_other(metrics: &Metrics) {
     let others = ["prometheus/alerts.yml", "kubernetes/production/scaling/scaled-object.yaml"];
     let dashboards = ["service", "providers", "outbox"].map(|name| format!("grafana/dashboards/{name}.json"));
     let deployed =
         others.map(str::to_owned).into_iter().chain(dashboards).map(|file| PathBuf::from("deploy").join(file));
     for file in deployed.chain(pages()) {
         let text = read(&file);
-        let missing: Vec<&str> = mentioned(&text).into_iter().filter(|name| !is_given(name, &metrics)).collect();
+        let missing: Vec<&str> = mentioned(&text).into_iter().filter(|name| !is_given(name, metrics)).collect();
         assert_eq!(missing, Vec::<&str>::new(), "{}", file.display());
     }
 
@@ -93,14 +88,17 @@ async fn every_metric_that_is_relied_on_exists_and_no_other() {
     assert!(given.remove("target_info"), "who we are");
     assert_eq!(known.keys().map(String::as_str).collect::<BTreeSet<_>>(), given);
     for (name, expected) in &known {
-        assert_eq!(labels(&metrics, name), *expected, "{name}");
+        assert_eq!(labels(metrics, name), *expected, "{name}");
     }
-    traffic.service.kill().await;
 }
 
 #[tokio::test]
-async fn metrics_match_what_happened() {
+async fn metrics_match_the_manual_and_what_happened() {
     let (traffic, metrics) = after_traffic().await;
+    // Other systems lack some metrics of the process.
+    if cfg!(target_os = "linux") {
+        assert_every_metric_that_is_relied_on_exists_and_no_other(&metrics);
+    }
     let value = |name, labels: &[(&str, &str)]| metrics.value(name, labels);
 
     assert_eq!(value("postrider_message_duration_seconds_count", &[("priority", "NORMAL")]), 2.0);
