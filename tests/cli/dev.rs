@@ -64,19 +64,14 @@ async fn one_variable_brings_the_bounce_of_an_attachment_and_a_failure_back_by_w
 }
 
 #[tokio::test]
-async fn it_prints_few_lines_with_the_inbox_first_and_in_the_order_that_scripts_expect() {
+async fn it_prints_few_lines_in_the_order_that_scripts_expect_and_takes_calls_through_a_proxy() {
     let mut dev = Dev::start().await;
     let lines = Vec::from_iter(dev.printed.lines());
     assert!(lines.len() <= 11, "{}", dev.printed);
     assert_eq!(lines[1], format!("Postrider is running. Open its inbox: {}", dev.inbox));
     let names = lines.iter().filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
     assert_eq!(Vec::from_iter(names), ["gRPC", "SMTP", "Postgres", "SQL", "console", "inbox"]);
-    assert!(terminate(&mut dev.process).await.success());
-}
 
-#[tokio::test]
-async fn it_takes_calls_through_a_proxy_without_clients() {
-    let mut dev = Dev::start().await;
     let url = format!("{}/postrider.v1.OperatorService/ListMessages", dev.caller.url());
     let request = client_builder().build().unwrap().post(url).header("x-forwarded-for", "192.0.2.7");
     assert_eq!(request.json(&json!({})).send().await.unwrap().status(), StatusCode::OK);
@@ -168,7 +163,7 @@ async fn a_bad_setting_is_reported_before_anything_starts() {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn the_inbox_moves_to_a_free_port_if_its_default_one_is_taken() {
+async fn the_inbox_moves_to_a_free_port_if_its_default_one_is_taken_and_shows_refusals() {
     // If this fails, another program has the port.
     let _taken = std::net::TcpListener::bind("127.0.0.1:8025");
     let mut dev =
@@ -176,6 +171,7 @@ async fn the_inbox_moves_to_a_free_port_if_its_default_one_is_taken() {
             .await;
     assert!(dev.printed.contains("Port 8025 is in use") && !dev.inbox.contains(":8025/"), "{}", dev.printed);
     assert_eq!(client_builder().build().unwrap().get(&dev.inbox).send().await.unwrap().status(), StatusCode::OK);
+    assert_inbox_says_why_an_email_was_refused_until_it_is_emptied(&dev).await;
     assert!(terminate(&mut dev.process).await.success());
 }
 
@@ -199,10 +195,7 @@ async fn on_a_wildcard_address_the_inbox_takes_any_host_and_the_console_needs_no
     assert!(terminate(&mut dev.process).await.success());
 }
 
-#[tokio::test]
-#[ignore = "slow"]
-async fn the_inbox_page_says_why_an_email_was_refused_until_it_is_emptied() {
-    let mut dev = Dev::start().await;
+async fn assert_inbox_says_why_an_email_was_refused_until_it_is_emptied(dev: &Dev) {
     let client = client_builder().build().unwrap();
     let page = || async { client.get(&dev.inbox).send().await.unwrap().text().await.unwrap() };
     dev.caller.try_send(email_to("no-address")).await.unwrap_err();
@@ -211,7 +204,6 @@ async fn the_inbox_page_says_why_an_email_was_refused_until_it_is_emptied() {
 
     client.delete(format!("{}inbox", dev.inbox)).send().await.unwrap().error_for_status().unwrap();
     assert!(!page().await.contains("no-address"));
-    assert!(terminate(&mut dev.process).await.success());
 }
 
 /// The host 0.0.0.0 reaches the mocks on this machine, but does not count as loopback.
@@ -225,6 +217,13 @@ async fn with_the_variables_of_production_no_notice_leaves_and_all_else_that_doe
     command.env("POSTRIDER_EVENTS__WEBHOOK__URL", remote(&webhook) + "?token=Hemlig");
     command.env("POSTRIDER_EVENTS__WEBHOOK__SECRET", "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw");
     command.env("OTEL_EXPORTER_OTLP_ENDPOINT", remote(&collector)).env("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf");
+    // The variables for another database have no effect.
+    command.envs([
+        ("PGSSLMODE", "verify-full"),
+        ("PGSSLROOTCERT", "missing.pem"),
+        ("PGHOSTADDR", "127.0.0.2"),
+        ("PGOPTIONS", "-c role=missing"),
+    ]);
     let mut dev = Dev::spawn(&mut command).await;
     assert!(dev.printed.contains("Ignoring alerts.webhook_url: "), "{}", dev.printed);
     let warning = dev.printed.split("\n\n").find(|text| text.starts_with("Warning: ")).expect("a warning");
@@ -239,18 +238,4 @@ async fn with_the_variables_of_production_no_notice_leaves_and_all_else_that_doe
     webhook.request().await;
     assert!(terminate(&mut dev.process).await.success());
     assert!(chat.is_quiet());
-}
-
-#[tokio::test]
-#[ignore = "slow"]
-async fn the_variables_for_another_database_have_no_effect() {
-    let mut command = Dev::command();
-    command.envs([
-        ("PGSSLMODE", "verify-full"),
-        ("PGSSLROOTCERT", "missing.pem"),
-        ("PGHOSTADDR", "127.0.0.2"),
-        ("PGOPTIONS", "-c role=missing"),
-    ]);
-    let mut dev = Dev::spawn(&mut command).await;
-    assert!(terminate(&mut dev.process).await.success());
 }
