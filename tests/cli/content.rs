@@ -64,8 +64,14 @@ async fn the_type_of_a_file_follows_from_its_content() {
 }
 
 #[tokio::test]
-async fn an_email_in_any_charset_keeps_its_text() {
+async fn an_eml_file_keeps_its_text_in_any_charset_and_a_recipient_that_is_no_address_is_named() {
     let (gateway, program) = service().await;
+    program.workspace.write("mail.eml", "From: shop@example.com\nTo: ada@example.org, bob.example.org\n\nHello\n");
+    let output = program.run(["send", "--eml", "mail.eml", "--wait"]).await;
+    let warning = "postrider: mail.eml: \"bob.example.org\" in To is not read as an address\n";
+    assert_eq!((output.code, output.err.as_str()), (0, warning));
+    assert_eq!(gateway.inbox().get(0).expect("an email").recipients, ["ada@example.org"]);
+
     // An encoded word and a file name that are split within a character, and a body in a legacy charset.
     let email = b"From: =?cp932?B?kL+LgQ==?= =?cp932?B?j5E=?= <shop@example.com>\r\nTo: \"ada b\"@example.org\r\n\
         Subject: =?utf-8?Q?Gr=C3?=\r\n =?utf-8?Q?=BC=C3=9Fe?=\r\nAuto-Submitted: auto-generated\r\n\
@@ -81,17 +87,6 @@ async fn an_email_in_any_charset_keeps_its_text() {
     assert_eq!((&mail["subject"], &mail["text"]), (&json!("Grüße"), &json!("При вет")));
     assert_eq!(mail["headers"], json!([{ "name": "Auto-Submitted", "value": "auto-generated" }]));
     assert_eq!(files(&mail), [("März.pdf".to_owned(), "application/pdf".to_owned(), b"%PDF-1.4".to_vec())]);
-    program.stop().await;
-}
-
-#[tokio::test]
-async fn a_recipient_that_is_not_an_address_is_named() {
-    let (gateway, program) = service().await;
-    program.workspace.write("mail.eml", "From: shop@example.com\nTo: ada@example.org, bob.example.org\n\nHello\n");
-    let output = program.run(["send", "--eml", "mail.eml", "--wait"]).await;
-    let warning = "postrider: mail.eml: \"bob.example.org\" in To is not read as an address\n";
-    assert_eq!((output.code, output.err.as_str()), (0, warning));
-    assert_eq!(gateway.inbox().get(0).expect("an email").recipients, ["ada@example.org"]);
     program.stop().await;
 }
 

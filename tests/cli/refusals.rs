@@ -6,7 +6,7 @@ use postrider_test_support::program::{NOBODY, Program, run};
 use super::{EMAIL, service};
 
 #[tokio::test]
-async fn an_unauthenticated_user_is_told_how_to_authenticate() {
+async fn an_error_about_a_key_says_what_to_do_and_names_its_source_but_not_the_key() {
     let clients = format!("[clients.shop]\nkeys = [\"{}\"]\n", KeyHash::from_key(b"s3cret"));
     let program = Program::serve(&format!("{NOBODY}{clients}")).await;
     for (options, advice) in [
@@ -19,13 +19,7 @@ async fn an_unauthenticated_user_is_told_how_to_authenticate() {
         assert_eq!((output.code, output.out.as_str()), (5, ""), "{output:?}");
         assert!(output.err.contains(&format!("\n  {advice}")), "{output:?}");
     }
-    program.stop().await;
-}
 
-#[tokio::test]
-async fn an_error_about_a_key_names_its_source_and_not_the_key() {
-    let clients = format!("[clients.shop]\nkeys = [\"{}\"]\n", KeyHash::from_key(b"s3cret"));
-    let program = Program::serve(&format!("{NOBODY}{clients}")).await;
     program.workspace.write("old.key", "s3cret-old\n");
     program.workspace.write("profiles.toml", "[default]\napi_key = \"s3cret-old\"\n");
     for (line, variable, code, expected) in [

@@ -201,20 +201,16 @@ async fn retry_says_why_it_skips_a_message() {
 }
 
 #[tokio::test]
-async fn the_start_of_1970_selects_everything_although_the_api_refuses_an_empty_time() {
-    let (_gateway, program) = service().await;
-    program.run(["suppressions", "add", "ada@example.org"]).await.expect_success();
-    let output = program.run(["suppressions", "remove", "--since", "1970-01-01T00:00:00Z", "--dry-run"]).await;
-    assert!(output.expect_success().ends_with("would be removed: 1\n"), "{output:?}");
-    program.stop().await;
-}
-
-#[tokio::test]
-async fn saying_what_to_do_with_scheduled_messages_selects_none() {
+async fn an_option_for_scheduled_messages_selects_nothing_and_the_start_of_1970_everything() {
     let (_gateway, program) = service().await;
     for command in ["cancel", "resend"] {
         let refused = program.run([command, "--scheduled", "included"]).await;
         assert!(refused.code != 0 && refused.err.contains("select messages by"), "{refused:?}");
     }
+
+    // The API refuses an empty time.
+    program.run(["suppressions", "add", "ada@example.org"]).await.expect_success();
+    let output = program.run(["suppressions", "remove", "--since", "1970-01-01T00:00:00Z", "--dry-run"]).await;
+    assert!(output.expect_success().ends_with("would be removed: 1\n"), "{output:?}");
     program.stop().await;
 }

@@ -181,8 +181,10 @@ async fn a_duplicate_key_is_the_same_message_and_another_request_is_refused() {
 #[tokio::test]
 async fn a_validated_email_is_not_stored() {
     let (gateway, program) = service().await;
-    let output = program.run([&EMAIL[..], &["--validate-only", "--wait"]].concat()).await;
-    assert_eq!(output.expect_success(), "valid; nothing was stored\n");
+    for options in [&["--validate-only", "--wait"][..], &["--dry-run"]] {
+        let output = program.run([&EMAIL[..], options].concat()).await;
+        assert_eq!(output.expect_success(), "valid; nothing was stored\n");
+    }
     let request = json!({
         "email": { "from": { "address": "a@shop.example" }, "to": [{ "address": "b@example.com" }], "text": "x" },
         "validate_only": true,
@@ -264,7 +266,7 @@ async fn waiting_exits_with_the_code_of_the_final_status() {
 }
 
 #[tokio::test]
-async fn an_error_names_the_wrong_fields() {
+async fn an_error_names_the_wrong_fields_or_the_limit_of_the_size() {
     let (_gateway, program) = service().await;
     let subject = "s".repeat(999);
     let output = program.run(["send", "--from", "billing@shop.example", "--to", "nobody", "--subject", &subject]).await;
@@ -272,13 +274,7 @@ async fn an_error_names_the_wrong_fields() {
     for line in ["\n  email.to[0].address: ", "\n  email.subject: ", "\n  email.text: "] {
         assert!(output.err.contains(line), "{line:?} is not in {}", output.err);
     }
-    assert_eq!(program.stored().await, [0; 4]);
-    program.stop().await;
-}
 
-#[tokio::test]
-async fn an_email_of_60_mb_is_refused_with_the_limit() {
-    let (_gateway, program) = service().await;
     program.workspace.write("large.txt", vec![b'a'; 60 * 1024 * 1024]);
     let output = program.run([&EMAIL[..], &["--attach", "large.txt", "--idempotency-key", "large"]].concat()).await;
     assert_eq!(output.code, 5, "{output:?}");

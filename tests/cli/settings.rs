@@ -1,5 +1,7 @@
 //! `postrider check-config`, `serve` and `migrate`: errors about invalid settings and unusable databases.
 
+use std::path::PathBuf;
+
 use clap::CommandFactory as _;
 use postrider_cli::Cli;
 use postrider_config::KeyHash;
@@ -7,10 +9,42 @@ use postrider_devtools::sandbox::smtp::{SmtpCredentials, SmtpOptions, SmtpServer
 use postrider_test_support::{
     certificates::TestCa,
     http_peer::{Behaviour, HttpPeer, response},
+    port::ReservedPort,
     program::{DATABASE_PASSWORD, NOBODY, Workspace, postrider, run, terminate},
 };
 use secrecy::ExposeSecret;
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
+use tempfile::TempDir;
+use tokio::{
+    io::{AsyncBufReadExt, AsyncReadExt, BufReader},
+    process::Command,
+};
+
+/// A folder with a settings file, for commands that never connect to the database.
+struct Offline {
+    folder: TempDir,
+    database: ReservedPort,
+}
+
+impl Offline {
+    fn new(settings: &str) -> Self {
+        let offline = Self { folder: tempfile::tempdir().unwrap(), database: ReservedPort::any() };
+        offline.write("postrider.toml", format!("[server]\nlisten = \"127.0.0.1:0\"\n{settings}"));
+        offline
+    }
+
+    fn write(&self, name: &str, content: impl AsRef<[u8]>) -> PathBuf {
+        let path = self.folder.path().join(name);
+        std::fs::write(&path, content).unwrap();
+        path
+    }
+
+    fn postrider<const N: usize>(&self, arguments: [&str; N]) -> Command {
+        let url = format!("postgres://postrider:{DATABASE_PASSWORD}@{}/postrider", self.database.address);
+        let mut command = postrider(arguments);
+        command.current_dir(self.folder.path()).env("POSTRIDER_DATABASE__URL", url);
+        command
+    }
+}
 
 /// Every setting here is wrong except the secrets.
 const BROKEN: &str = "[retry]\nmax_rouns = 3\npause = \"soon\"\n\
@@ -28,7 +62,7 @@ const WRONG: [&str; 6] = [
 
 #[tokio::test]
 async fn all_wrong_settings_are_reported_together_also_by_serve() {
-    let workspace = Workspace::new(BROKEN).await;
+    let workspace = Offline::new(BROKEN);
     let mut messages = Vec::new();
     for command in ["check-config", "serve"] {
         let output = run(workspace.postrider([command])).await;
@@ -89,7 +123,7 @@ async fn a_certificate_from_openssl_serves_the_commands_and_the_warning_says_how
     let advice = "-addext basicConstraints=critical,CA:FALSE -addext subjectAltName=DNS:HOST";
     for options in ["", advice] {
         let workspace = Workspace::new(&settings).await;
-        let mut openssl = tokio::process::Command::new("openssl");
+        let mut openssl = Command::new("openssl");
         openssl.args(plain.split(' ')).args(options.replace("HOST", "localhost").split_whitespace());
         assert!(openssl.current_dir(workspace.path()).output().await.unwrap().status.success());
         let warnings = run(workspace.postrider(["check-config"])).await.err;
@@ -111,7 +145,7 @@ async fn effective_settings_are_printed_without_secrets() {
         "{NOBODY}[providers.relay]\nkind = \"smtp\"\nhost = \"mail.example\"\nusername = \"user\"\n\
          password_file = \"password\"\n[retry]\nmax_rounds = 3\n"
     );
-    let workspace = Workspace::new(&settings).await;
+    let workspace = Offline::new(&settings);
     workspace.write("password", "Hemlig-relay\n");
     let mut command = workspace.postrider(["check-config", "--show"]);
     command.env("POSTRIDER_RETRY__PAUSE", "7s").env("POSTRIDER_PROVIDERS__NOBODY__TOKEN", "Hemlig-token");
@@ -200,7 +234,7 @@ async fn check_config_prints_the_warnings_that_serve_logs_at_start() {
 
 #[tokio::test]
 async fn check_config_says_which_events_a_webhook_leaves_out() {
-    let workspace = Workspace::new(NOBODY).await;
+    let workspace = Offline::new(NOBODY);
     let advice = "; list SENT, FAILED and EXPIRED to learn of each recipient who was not sent an email";
     let note = |text: &str| format!("postrider: events.webhook.kinds: leaves out {text}\n");
     let delivery = r#""DELIVERED", "DELAYED", "BOUNCED", "COMPLAINED", "UNSUBSCRIBED""#;
@@ -240,7 +274,7 @@ fn with_parameter(workspace: &Workspace, parameter: &str) -> String {
 
 #[tokio::test]
 async fn a_missing_or_malformed_settings_file_is_reported() {
-    let workspace = Workspace::new(NOBODY).await;
+    let workspace = Offline::new(NOBODY);
     workspace.write("broken.toml", "[server\n");
     for (file, expected) in [("missing.toml", "missing.toml"), ("broken.toml", "broken.toml")] {
         let output = run(workspace.postrider(["check-config", "--config", file])).await;
@@ -290,7 +324,7 @@ async fn a_role_without_permission_is_told_who_owns_the_tables() {
 
 #[tokio::test]
 async fn a_variable_without_the_table_of_its_setting_is_pointed_out() {
-    let workspace = Workspace::new(NOBODY).await;
+    let workspace = Offline::new(NOBODY);
     let mut command = workspace.postrider(["check-config"]);
     command.env("POSTRIDER_LOG_LEVEL", "debug");
     // Those of the client commands are no mistakes.
@@ -305,7 +339,7 @@ async fn a_variable_without_the_table_of_its_setting_is_pointed_out() {
 
 #[tokio::test]
 async fn variables_that_would_have_no_effect_are_pointed_out() {
-    let workspace = Workspace::new(NOBODY).await;
+    let workspace = Offline::new(NOBODY);
     let unlimited = "is empty, so it does not limit who gets email";
     for (name, value, code, expected) in [
         ("POSTRIDER_ROUTES", "[{chain: \"bulk\"}]", 2, "not valid TOML"),
@@ -358,7 +392,7 @@ async fn a_variable_with_single_underscores_is_pointed_out_with_its_right_name()
 
 #[tokio::test]
 async fn a_secret_in_place_of_its_file_is_never_printed() {
-    let workspace = Workspace::new(NOBODY).await;
+    let workspace = Offline::new(NOBODY);
     for secret in ["Hemlig", "/Hemlig+base64/A=", "postgres://user:Hemlig@127.0.0.1:1/postrider"] {
         for (command, variable) in [
             ("check-config", "POSTRIDER_PROVIDERS__NOBODY__TOKEN_FILE"),
@@ -394,6 +428,8 @@ async fn a_line_end_is_no_part_of_a_password_and_a_refused_login_mentions_what_w
         relay.address().port()
     );
     let resend = format!("kind = 'resend'\nurl = '{}'", api.base());
+    let workspace = Workspace::new("").await;
+    let common = std::fs::read_to_string(workspace.path().join("postrider.toml")).unwrap();
     for (provider, key, secret, code, has_hint) in [
         (&smtp, "PASSWORD", "Hemlig \r\n", 0, false),
         (&smtp, "PASSWORD", "Hemlig", 1, false),
@@ -402,7 +438,8 @@ async fn a_line_end_is_no_part_of_a_password_and_a_refused_login_mentions_what_w
         (&smtp, "PASSWORD", "Hemlig \u{200b}", 1, true),
         (&resend, "KEY", "'Hemlig'\n", 1, true),
     ] {
-        let workspace = Workspace::new(&format!("[providers.one]\n{provider}\n[chains]\ndefault = ['one']\n")).await;
+        workspace
+            .write("postrider.toml", format!("{common}[providers.one]\n{provider}\n[chains]\ndefault = ['one']\n"));
         let mut command = workspace.postrider(["check-config", "--connect"]);
         command.env(format!("POSTRIDER_PROVIDERS__ONE__{key}"), secret);
         let output = run(command).await;
@@ -415,10 +452,8 @@ async fn a_line_end_is_no_part_of_a_password_and_a_refused_login_mentions_what_w
 #[tokio::test]
 #[ignore = "slow"]
 async fn an_unreachable_database_is_retried_for_a_while_and_then_reported() {
-    let workspace = Workspace::new(NOBODY).await;
-    let mut command = workspace.postrider(["migrate"]);
-    command.env("POSTRIDER_DATABASE__URL", format!("postgres://u:{DATABASE_PASSWORD}@127.0.0.1:1/postrider"));
-    let output = run(command).await;
+    let workspace = Offline::new(NOBODY);
+    let output = run(workspace.postrider(["migrate"])).await;
     assert_eq!((output.code, output.out.as_str()), (3, ""), "{output:?}");
     assert!(output.err.matches("the database is not available yet").count() > 3, "{output:?}");
     assert!(output.err.ends_with("Connection refused (os error 111)\n"), "{output:?}");
@@ -454,7 +489,7 @@ async fn an_address_in_use_is_reported() {
 
 #[tokio::test]
 async fn the_help_lists_the_exit_codes() {
-    let workspace = Workspace::new(NOBODY).await;
+    let workspace = Offline::new(NOBODY);
     let output = run(workspace.postrider(["--help"])).await;
     for code in ["0", "1", "2", "3", "4", "5", "10", "11", "12", "13"] {
         assert!(output.expect_success().contains(&format!("\n  {code:<2} ")), "{code} is not in {}", output.out);
@@ -473,7 +508,7 @@ async fn a_key_is_printed_to_stdout_and_its_hash_to_stderr() {
 
 #[tokio::test]
 async fn an_invalid_log_level_is_reported_wherever_it_is_set() {
-    let workspace = Workspace::new(NOBODY).await;
+    let workspace = Offline::new(NOBODY);
     for (name, value) in [
         ("POSTRIDER_TELEMETRY__LOG_LEVEL", "inof"),
         ("POSTRIDER_TELEMETRY__LOG_LEVEL", "inof,postrider::dispatch=debug"),

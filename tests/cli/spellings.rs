@@ -4,8 +4,8 @@ use postrider_cli::Cli;
 
 use super::{EMAIL, service};
 
-#[tokio::test]
-async fn every_duration_is_accepted_in_seconds_and_with_a_unit() {
+#[test]
+fn every_duration_is_accepted_in_seconds_and_with_a_unit() {
     for option in
         ["send --wait", "lanes --timeout", "providers test main --full --wait", "list --search-time", "bench --held"]
     {
@@ -16,13 +16,10 @@ async fn every_duration_is_accepted_in_seconds_and_with_a_unit() {
         assert!(parse("120").is_some() && parse("soon").is_none(), "{option}");
         assert_eq!(parse("2m"), parse("120"), "{option}");
     }
-    let (_gateway, program) = service().await;
-    program.run([&EMAIL[..], &["--wait", "1m", "--timeout", "30s"]].concat()).await.expect_success();
-    program.stop().await;
 }
 
 #[tokio::test]
-async fn a_noun_lists_with_and_without_the_verb() {
+async fn a_noun_lists_without_the_verb_and_options_have_short_forms() {
     let (_gateway, program) = service().await;
     program.run(["suppressions", "add", "ada@example.org"]).await.expect_success();
     for (noun, shown) in
@@ -38,24 +35,11 @@ async fn a_noun_lists_with_and_without_the_verb() {
     {
         program.run(line.split(' ')).await.expect_success();
     }
-    program.stop().await;
-}
 
-#[tokio::test]
-async fn the_output_format_has_a_short_option() {
-    let (_gateway, program) = service().await;
     for command in [&EMAIL[..], &["list"], &["providers", "list"]] {
         let output = program.run([command, &["-o", "json"]].concat()).await;
         serde_json::from_str::<serde_json::Value>(output.expect_success()).expect("JSON");
     }
-    program.stop().await;
-}
-
-#[tokio::test]
-async fn a_dry_run_of_send_only_validates() {
-    let (_gateway, program) = service().await;
-    let output = program.run([&EMAIL[..], &["--dry-run"]].concat()).await;
-    assert_eq!(output.expect_success(), "valid; nothing was stored\n");
-    assert_eq!(program.stored().await, [0; 4]);
+    program.run([&EMAIL[..], &["--wait", "1m", "--timeout", "30s"]].concat()).await.expect_success();
     program.stop().await;
 }

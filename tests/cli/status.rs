@@ -100,7 +100,7 @@ async fn a_bounce_in_to_heads_the_text_and_decides_the_exit_code_but_not_the_sta
 }
 
 #[tokio::test]
-async fn an_idempotency_key_takes_the_place_of_the_id() {
+async fn an_idempotency_key_takes_the_place_of_the_id_and_a_closed_pipe_is_no_failure() {
     let (_gateway, program) = service().await;
     let sent = program.run([&EMAIL[..], &["--idempotency-key", "invoice-4711", "--wait"]].concat()).await;
     let id = sent.expect_success().split(' ').next().expect("an ID");
@@ -112,6 +112,13 @@ async fn an_idempotency_key_takes_the_place_of_the_id() {
     for arguments in [&["status"][..], &[&by_key[..], &[id]].concat(), &["status", "--idempotency-key", ""]] {
         assert_eq!(program.run(arguments).await.code, 2, "{arguments:?}");
     }
+
+    let (reader, writer) = std::io::pipe().expect("a pipe");
+    drop(reader);
+    let mut command = program.postrider(["status", id]);
+    command.stdout(writer);
+    let output = run(command).await;
+    assert_eq!((output.code, output.err.as_str()), (0, ""));
     program.stop().await;
 }
 
@@ -127,19 +134,5 @@ async fn an_unknown_message_exits_with_4_and_other_clients_see_none() {
     let nonsense = program.run(["status", "nonsense"]).await;
     assert_eq!(nonsense.code, 5, "{nonsense:?}");
     assert!(nonsense.err.contains("message_id"), "{nonsense:?}");
-    program.stop().await;
-}
-
-#[tokio::test]
-async fn a_closed_output_pipe_is_not_a_failure() {
-    let (_gateway, program) = service().await;
-    let sent = program.run([&EMAIL[..], &["--wait"]].concat()).await;
-    let id = sent.expect_success().split(' ').next().expect("an id");
-    let (reader, writer) = std::io::pipe().expect("a pipe");
-    drop(reader);
-    let mut command = program.postrider(["status", id]);
-    command.stdout(writer);
-    let output = run(command).await;
-    assert_eq!((output.code, output.err.as_str()), (0, ""));
     program.stop().await;
 }
