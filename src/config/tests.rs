@@ -182,3 +182,21 @@ fn a_header_for_a_relay_is_one_line_whose_name_begins_with_x() {
         assert!(error.contains("providers.relay.headers") && error.contains("X-Name: value"), "{error}");
     }
 }
+
+#[test]
+fn phrases_work_if_their_variable_has_kept_its_quotes() {
+    let text = "database.url = 'postgres://localhost/a'\nproviders.relay = { kind = 'smtp', host = 'smtp.example.com' }\n\
+                clients.shop.key = 'postrider_5b1f0c7e9a2d4c6880e3f7a1b9d5c2e4'";
+    let both = &["password reset", "your code"][..];
+    for (value, expected) in [
+        (r#""password reset,your code""#, both),
+        ("'password reset, your code,'", both),
+        (r#""password reset", "your code""#, both),
+        (r#"'["password reset", "your code"]'"#, both),
+        (r#""Shop" code,it's you"#, &[r#""Shop" code"#, "it's you"]),
+        (r#""""#, &[r#""""#]),
+    ] {
+        let settings = load(text, &[("POSTRIDER_CLIENTS__SHOP__SENSITIVE_SUBJECTS", value)]).unwrap();
+        assert_eq!(settings.clients["shop"].sensitive_subjects, expected, "{value}");
+    }
+}

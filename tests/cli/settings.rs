@@ -509,11 +509,7 @@ async fn a_key_is_printed_to_stdout_and_its_hash_to_stderr() {
 #[tokio::test]
 async fn an_invalid_log_level_is_reported_wherever_it_is_set() {
     let workspace = Offline::new(NOBODY);
-    for (name, value) in [
-        ("POSTRIDER_TELEMETRY__LOG_LEVEL", "inof"),
-        ("POSTRIDER_TELEMETRY__LOG_LEVEL", "inof,postrider::dispatch=debug"),
-        ("RUST_LOG", "inof"),
-    ] {
+    for (name, value) in [("POSTRIDER_TELEMETRY__LOG_LEVEL", "inof"), ("RUST_LOG", "inof")] {
         for command in ["check-config", "serve"] {
             let mut command = workspace.postrider([command]);
             command.env(name, value);

@@ -245,23 +245,6 @@ async fn the_setting_for_all_emails_masks_words_for_a_day_and_every_other_mark_h
     app.finish().await;
 }
 
-#[tokio::test]
-async fn phrases_work_if_their_variable_has_kept_its_quotes() {
-    let (database, setup, _relay) = prepare().await;
-    let both = &["password reset", "your code"][..];
-    for (value, expected) in [
-        (r#""password reset,your code""#, both),
-        ("'password reset, your code,'", both),
-        (r#""password reset", "your code""#, both),
-        (r#"'["password reset", "your code"]'"#, both),
-        (r#""Shop" code,it's you"#, &[r#""Shop" code"#, "it's you"]),
-        (r#""""#, &[r#""""#]),
-    ] {
-        let settings = setup.clone().env("POSTRIDER_CLIENTS__SHOP__SENSITIVE_SUBJECTS", value).settings(&database);
-        assert_eq!(settings.clients["shop"].sensitive_subjects, expected, "{value}");
-    }
-}
-
 /// Each way to mark an email: a setting of the client, the request's own mark, and whether it marks this very email.
 fn marks() -> [(&'static str, Value, bool, bool); 4] {
     [
