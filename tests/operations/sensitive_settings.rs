@@ -30,8 +30,12 @@ async fn prepare() -> (Arc<Database>, Setup, SmtpServer) {
 }
 
 async fn post(app: &TestApp, path: &str, body: &Value) -> Value {
+    post_with(KEY, app, path, body).await
+}
+
+async fn post_with(key: &str, app: &TestApp, path: &str, body: &Value) -> Value {
     let request = client_builder().build().unwrap().post(format!("{}/{path}", app.url()));
-    JsonAnswer::to(request.bearer_auth(KEY).json(body)).await.body
+    JsonAnswer::to(request.bearer_auth(key).json(body)).await.body
 }
 
 fn request(subject: &str) -> Value {
@@ -245,31 +249,45 @@ async fn the_setting_for_all_emails_masks_words_for_a_day_and_every_other_mark_h
     app.finish().await;
 }
 
-/// Each way to mark an email: a setting of the client, the request's own mark, and whether it marks this very email.
-fn marks() -> [(&'static str, Value, bool, bool); 4] {
+/// A client for each way to mark an email: its name, its setting, the request's own mark, and whether that way marks
+/// this very email.
+fn marks() -> [(&'static str, (&'static str, Value), bool, bool); 4] {
     [
-        ("clients.shop.sensitive", json!(false), true, true),
-        ("clients.shop.sensitive_subjects", json!(["code"]), false, true),
-        ("clients.shop.sensitive", json!(true), true, true),
-        ("clients.shop.sensitive", json!(true), false, false),
+        ("request", ("sensitive", json!(false)), true, true),
+        ("subject", ("sensitive_subjects", json!(["code"])), false, true),
+        ("both", ("sensitive", json!(true)), true, true),
+        ("setting", ("sensitive", json!(true)), false, false),
     ]
+}
+
+fn key_of(client: &str) -> String {
+    format!("{KEY}{client}")
+}
+
+fn with_marking_clients(mut setup: Setup) -> Setup {
+    for (client, (setting, value), ..) in marks() {
+        setup = setup.set(&format!("clients.{client}.key"), key_of(client));
+        setup = setup.set(&format!("clients.{client}.{setting}"), value);
+    }
+    setup
 }
 
 #[tokio::test]
 async fn a_second_code_with_the_same_key_is_refused_and_a_retry_too_unless_only_its_client_is_marked() {
-    for (setting, value, is_marked_by_request, is_marked_itself) in marks() {
-        let (database, setup, relay) = prepare().await;
-        let app = TestApp::start_on(database, &setup.set(setting, value)).await;
+    let (database, setup, relay) = prepare().await;
+    let app = TestApp::start_on(database, &with_marking_clients(setup)).await;
+    for (sent, (client, _, is_marked_by_request, is_marked_itself)) in (1_u32..).zip(marks()) {
+        let key = key_of(client);
         let mut request = request("Your code");
         request["sensitive"] = json!(is_marked_by_request);
         request["idempotencyKey"] = json!("sign-in-ada");
-        let first = post(&app, SEND, &request).await["messageId"].take();
-        wait_until_sent_and_removed(&app, 1).await;
+        let first = post_with(&key, &app, SEND, &request).await["messageId"].take();
+        wait_until_sent_and_removed(&app, i64::from(sent)).await;
 
         for (text, is_refused) in [("another code", true), (SECRET, is_marked_itself)] {
             request["email"]["text"] = json!(text);
-            let second = post(&app, SEND, &request).await;
-            let batch = post(&app, &format!("{SEND}Batch"), &json!({"requests": [request]})).await;
+            let second = post_with(&key, &app, SEND, &request).await;
+            let batch = post_with(&key, &app, &format!("{SEND}Batch"), &json!({"requests": [request]})).await;
             let in_batch = &batch["results"][0];
             if is_refused {
                 assert_eq!(second["code"], "already_exists", "{second}");
@@ -279,9 +297,9 @@ async fn a_second_code_with_the_same_key_is_refused_and_a_retry_too_unless_only_
                 assert_eq!([&second["messageId"], &in_batch["response"]["messageId"]], [&first; 2], "{second} {batch}");
             }
         }
-        assert_eq!(relay.inbox().count(), 1);
-        app.finish().await;
+        assert_eq!(relay.inbox().count(), u64::from(sent));
     }
+    app.finish().await;
 }
 
 #[tokio::test]
@@ -312,27 +330,31 @@ async fn a_retry_of_a_code_by_sql_or_the_api_of_resend_succeeds_after_its_body_i
 
 #[tokio::test]
 async fn a_code_that_was_never_tried_fails_after_the_longest_wait_and_can_be_retried() {
-    for (setting, value, is_marked_by_request, is_marked_itself) in marks() {
-        let (database, setup, relay) = prepare().await;
-        let setup = setup.set(setting, value);
-        let accepts = TestApp::start_on(database.clone(), &setup.clone().set("process.roles", ["api"])).await;
+    let (database, setup, relay) = prepare().await;
+    let setup = with_marking_clients(setup);
+    let accepts = TestApp::start_on(database.clone(), &setup.clone().set("process.roles", ["api"])).await;
+    let mut codes = Vec::new();
+    for (client, _, is_marked_by_request, is_marked_itself) in marks() {
         let mut marked = request("Your code");
         marked["sensitive"] = json!(is_marked_by_request);
-        let id = post(&accepts, SEND, &marked).await["messageId"].take();
-        accepts.finish().await;
-        database.execute("update pending set give_up_at = now()").await;
-
-        let app = TestApp::start_on(database.clone(), &setup).await;
-        if is_marked_itself {
-            let failed = "outbox where status = 'FAILED_RETRIES_EXHAUSTED'";
-            until("it has failed", || async { database.count(failed).await == 1 }).await;
-            assert_eq!(relay.inbox().count(), 0);
-            assert_eq!(retry(&app, &id).await["count"], "1");
-        }
-        wait_until_sent_and_removed(&app, 1).await;
-        assert!(String::from_utf8_lossy(relay.inbox().all()[0].content.bytes().unwrap()).contains(SECRET));
-        app.finish().await;
+        let id = post_with(&key_of(client), &accepts, SEND, &marked).await["messageId"].take();
+        codes.extend(is_marked_itself.then_some(id));
     }
+    accepts.finish().await;
+    database.execute("update pending set give_up_at = now()").await;
+
+    let app = TestApp::start_on(database.clone(), &setup).await;
+    let failed = "outbox where status = 'FAILED_RETRIES_EXHAUSTED'";
+    until("the codes have failed", || async { database.count(failed).await == 3 }).await;
+    until("the other is sent", || async { database.count("outbox where status = 'SUCCESS_SENT'").await == 1 }).await;
+    assert_eq!(relay.inbox().count(), 1);
+    for id in &codes {
+        assert_eq!(retry(&app, id).await["count"], "1");
+    }
+    wait_until_sent_and_removed(&app, 4).await;
+    let has_secret = |bytes: &[u8]| String::from_utf8_lossy(bytes).contains(SECRET);
+    assert_eq!(relay.inbox().all().iter().filter(|mail| has_secret(mail.content.bytes().unwrap())).count(), 4);
+    app.finish().await;
 }
 
 #[tokio::test]
