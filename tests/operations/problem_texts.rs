@@ -95,16 +95,33 @@ async fn a_fault_of_tls_names_its_cause_and_its_setting() {
     namesake.distinguished_name.push(DnType::CommonName, "localhost");
     let namesake = namesake.self_signed(&KeyPair::generate_for(&PKCS_ED25519).unwrap()).unwrap().pem();
 
-    for (address, tls, cause, setting) in [
-        (plain.address(), "implicit", "answers without TLS", "`providers.main.tls` to \"starttls\""),
-        (plain.address(), "starttls", "offers no STARTTLS", "`providers.main.tls` to \"none\""),
-        (address_of(&as_ca), "starttls", "sends no greeting", "`providers.main.tls` to \"implicit\""),
-        (address_of(&as_ca), "implicit", "self-signed", "`providers.main.ca_file`"),
-        (address_of(&as_server), "implicit", "self-signed", "`providers.main.ca_file`"),
-    ] {
-        let setup = Setup::new().smtp("main", address).set("providers.main.tls", tls);
-        let problem = problem_after_test(&setup.set("providers.main.ca", namesake.as_str())).await;
-        assert!(problem.summary.contains(cause) && problem.next_step.contains(setting), "{problem:#?}");
+    let rows = [
+        (plain.address(), "implicit", "answers without TLS", "`providers.NAME.tls` to \"starttls\""),
+        (plain.address(), "starttls", "offers no STARTTLS", "`providers.NAME.tls` to \"none\""),
+        (address_of(&as_ca), "starttls", "sends no greeting", "`providers.NAME.tls` to \"implicit\""),
+        (address_of(&as_ca), "implicit", "self-signed", "`providers.NAME.ca_file`"),
+        (address_of(&as_server), "implicit", "self-signed", "`providers.NAME.ca_file`"),
+    ];
+    let mut setup = Setup::new();
+    for (index, (address, tls, ..)) in rows.into_iter().enumerate() {
+        setup = setup.smtp(&format!("relay-{index}"), address).set(&format!("providers.relay-{index}.tls"), tls);
+        setup = setup.set(&format!("providers.relay-{index}.ca"), namesake.as_str());
+    }
+    let app = TestApp::start(&setup).await;
+    test(&app, "", "", "").await.unwrap();
+    let failing = async || {
+        let mut all = problems(&app).await;
+        all.retain(|problem| problem.code == "PROVIDER_FAILING");
+        all
+    };
+    until("each has its problem", || async { failing().await.len() == rows.len() }).await;
+    let failing = failing().await;
+    app.finish().await;
+    for (index, (_, _, cause, setting)) in rows.into_iter().enumerate() {
+        let name = format!("relay-{index}");
+        let problem = failing.iter().find(|problem| problem.subject["provider"] == name).unwrap();
+        let setting = setting.replace("NAME", &name);
+        assert!(problem.summary.contains(cause) && problem.next_step.contains(&setting), "{problem:#?}");
         assert!(!problem.reply.contains(['{', '[']), "{problem:#?}");
     }
 }

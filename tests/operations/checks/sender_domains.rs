@@ -1,12 +1,15 @@
 //! Checks whose answer tells the state of the account's sender domains.
 
+use std::time::Duration;
+
 use postrider_proto::v1::{
-    ProviderCondition::{self, Failing, Unknown, Working},
+    ProviderCondition::{Failing, Unknown, Working},
     SendEmailRequest, Status,
 };
 use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},
+    clock::skip_time,
     http_peer::{Behaviour, HttpPeer, response},
     problems::{listed, not_listed, problems},
     setup::Setup,
@@ -94,20 +97,6 @@ async fn a_domain_that_the_settings_do_not_name_fails_only_if_no_other_may_send(
     assert_failing_domains(Setup::new(), "mailgun", &rows).await;
 }
 
-/// Checks a provider that gives these answers, with `shop.example` as the sender domain. Returns its condition, and
-/// the steps of the check.
-async fn check_once(kind: &str, answers: &[(u16, Value)]) -> (ProviderCondition, String) {
-    let answers: Vec<Behaviour> =
-        answers.iter().map(|(status, json)| Behaviour::Answer(response(*status, "", &json.to_string()))).collect();
-    let peer = HttpPeer::start(&answers).await.scripting_checks().scripting_further_checks();
-    let setup = Setup::new().set("policy.sender_domains", vec!["shop.example"]);
-    let app = TestApp::start(&setup.api("mail", kind, &peer.base())).await;
-    let tested = test(&app, "mail", "", "").await.unwrap().remove(0);
-    let condition = provider(&app, "mail").await.condition();
-    app.finish().await;
-    (condition, format!("{tested:?}"))
-}
-
 #[tokio::test]
 #[ignore = "slow"]
 async fn a_backup_that_cannot_send_is_failing_and_one_that_may_not_ask_is_unknown() {
@@ -117,7 +106,7 @@ async fn a_backup_that_cannot_send_is_failing_and_one_that_may_not_ask_is_unknow
         let domains = json!({"domains": [{"domain_name": "shop.example", "authenticated": domain}]});
         vec![account.clone(), (200, json!({"senders": [{"email": email, "active": active}]})), (200, domains)]
     };
-    for (kind, answers, expected, words) in [
+    let rows = [
         ("mailgun", vec![(200, mailgun(&[("mg.shop.example", "active")]))], Failing, "the provider's setting `domain`"),
         ("mailgun", vec![(200, mailgun(&[]))], Failing, "if your domain is in the EU, set region"),
         ("resend", vec![(200, resend(&[]))], Failing, "the account has no domain"),
@@ -133,10 +122,25 @@ async fn a_backup_that_cannot_send_is_failing_and_one_that_may_not_ask_is_unknow
         ("brevo", senders("a@shop.example", true, false), Working, ""),
         ("brevo", senders("me@mail.example", true, true), Working, ""),
         ("brevo", vec![account.clone(), (403, json!({}))], Unknown, "may not list"),
-    ] {
-        let (condition, steps) = check_once(kind, &answers).await;
+    ];
+    let mut setup = Setup::new().set("policy.sender_domains", vec!["shop.example"]);
+    let mut peers = Vec::new();
+    for (index, (kind, answers, ..)) in rows.iter().enumerate() {
+        let answers: Vec<Behaviour> =
+            answers.iter().map(|(status, json)| Behaviour::Answer(response(*status, "", &json.to_string()))).collect();
+        let peer = HttpPeer::start(&answers).await.scripting_checks().scripting_further_checks();
+        setup = setup.api(&format!("mail-{index}"), kind, &peer.base());
+        peers.push(peer);
+    }
+    let app = TestApp::start(&setup).await;
+    for (index, (kind, answers, expected, words)) in rows.into_iter().enumerate() {
+        let name = format!("mail-{index}");
+        let steps = format!("{:?}", test(&app, &name, "", "").await.unwrap().remove(0));
+        let condition = provider(&app, &name).await.condition();
         assert!(condition == expected && steps.contains(words), "{kind} {answers:?}: {condition:?} {steps}");
     }
+    app.finish().await;
+    drop(peers);
 }
 
 #[tokio::test]
@@ -187,6 +191,8 @@ async fn emails_with_backup(app: &TestApp, domains: &[&str], total: u64) -> u64 
         request.email.as_mut().unwrap().from.as_mut().unwrap().address = format!("office@{domain}");
         app.wait_for(&app.send(request).await, Status::SuccessSent).await;
     }
+    // The statistics are written every three seconds.
+    skip_time(Duration::from_secs(3)).await;
     let coverage = || async { list(app).await.chains.remove(0).coverage.unwrap_or_default() };
     until("the emails are counted", || async { coverage().await.emails == total }).await;
     coverage().await.with_backup
@@ -200,6 +206,7 @@ async fn assert_rehearsed_by_domain(kind: &str, listing: fn(&[(&str, &str)]) -> 
         .map(|(status, json)| Behaviour::Answer(response(status, "", &json.to_string())));
     let (main, peer) = (gateway().await, HttpPeer::start(&answers).await.scripting_checks());
     let setup = Setup::new().http("main", &main.url()).api("backup", kind, &peer.base());
+    let setup = setup.set("database.acquire_timeout", "30s");
     let app = TestApp::start(&setup.set("chains.default", ["main", "backup"])).await;
 
     assert!(!test(&app, "backup", "", "").await.unwrap()[0].failed);
