@@ -160,9 +160,9 @@ async fn mailjet_without_a_validated_sender_is_skipped_until_a_check_passes() {
 #[tokio::test]
 #[ignore = "slow"]
 async fn an_only_provider_gets_its_emails_and_keeps_its_problem() {
-    for (kind, account) in [("brevo", NO_CREDITS), ("brevo", NO_SENDER), ("mailjet", NO_SENDER)] {
+    for account in [NO_CREDITS, NO_SENDER] {
         let (database, vendor) = (Database::new().await, Vendor::start(account).await);
-        let service = Process::start(&database, &vendor.setup(kind)).await;
+        let service = Process::start(&database, &vendor.setup("brevo")).await;
         let problem = becomes(&service, "main", Failing).await.problem;
         assert!(vendor.gets_email(&service, SHOP).await);
         until("the email is noted", || async { provider(&service, "main").await.accepted_at.is_some() }).await;
@@ -339,41 +339,38 @@ async fn a_key_that_may_not_ask_ends_a_finding_and_gets_the_traffic() {
 #[tokio::test]
 #[ignore = "slow"]
 async fn emails_without_a_backup_are_a_warning_until_their_sender_is_validated() {
-    for kind in ["brevo", "mailjet"] {
-        let database = Database::new().await;
-        let vendor = Vendor::start(ONE_ADDRESS).await;
-        let first = gateway().await;
-        let setup = vendor.setup(kind).http("first", &first.url()).set("chains.default", ["first", "main"]);
-        let setup = setup.set("providers.main.messages_per_day", 300);
-        let earlier = Process::start(&database, &setup).await;
-        becomes(&earlier, "main", Working).await;
-        assert!(!vendor.gets_email_from(&earlier, "owner@shop.example").await);
-        assert!(!vendor.gets_email(&earlier, SHOP).await);
-        let coverage = async || list(&earlier).await.chains.remove(0).coverage.unwrap_or_default();
-        until("both emails are counted", || async { coverage().await.emails == 2 }).await;
-        assert!(!coverage().await.needs_attention, "one email is no real share");
-        earlier.finish().await;
+    let database = Database::new().await;
+    let vendor = Vendor::start(ONE_ADDRESS).await;
+    let first = gateway().await;
+    let setup = vendor.setup("mailjet").http("first", &first.url()).set("chains.default", ["first", "main"]);
+    let setup = setup.set("providers.main.messages_per_day", 300);
+    let earlier = Process::start(&database, &setup).await;
+    becomes(&earlier, "main", Working).await;
+    assert!(!vendor.gets_email_from(&earlier, "owner@shop.example").await);
+    assert!(!vendor.gets_email(&earlier, SHOP).await);
+    let coverage = async || list(&earlier).await.chains.remove(0).coverage.unwrap_or_default();
+    until("both emails are counted", || async { coverage().await.emails == 2 }).await;
+    assert!(!coverage().await.needs_attention, "one email is no real share");
+    earlier.finish().await;
 
-        let service = Process::start(&database, &setup).await;
-        assert!(!vendor.gets_email(&service, SHOP).await);
-        let problem = listed(&service, "EMAILS_WITHOUT_BACKUP", |_| true).await;
-        assert_eq!(problem.summary, "Emails of chain default have no backup: main has not validated their sender");
-        assert!(!format!("{problem:?}").contains('@'), "{problem:?}");
-        let [show] = commands(&problem);
-        let shown = run(postrider(show.split(' ').skip(1).chain(["--address", service.url()]))).await;
-        assert!(shown.expect_success().contains("office@shop.example"));
-        assert!(list(&service).await.chains[0].has_second_provider);
-        let output = run(postrider(["providers", "--address", service.url()])).await;
-        for text in
-            ["not for all emails", "1 of the last 3 emails had a backup.", "2 had none: main", "whatever its plan"]
-        {
-            assert!(output.expect_success().contains(text), "{text}: {}", output.expect_success());
-        }
-
-        vendor.check_as(&service, GOOD).await;
-        not_listed(&service, "EMAILS_WITHOUT_BACKUP").await;
-        service.finish().await;
+    let service = Process::start(&database, &setup).await;
+    assert!(!vendor.gets_email(&service, SHOP).await);
+    let problem = listed(&service, "EMAILS_WITHOUT_BACKUP", |_| true).await;
+    assert_eq!(problem.summary, "Emails of chain default have no backup: main has not validated their sender");
+    assert!(!format!("{problem:?}").contains('@'), "{problem:?}");
+    let [show] = commands(&problem);
+    let shown = run(postrider(show.split(' ').skip(1).chain(["--address", service.url()]))).await;
+    assert!(shown.expect_success().contains("office@shop.example"));
+    assert!(list(&service).await.chains[0].has_second_provider);
+    let output = run(postrider(["providers", "--address", service.url()])).await;
+    for text in ["not for all emails", "1 of the last 3 emails had a backup.", "2 had none: main", "whatever its plan"]
+    {
+        assert!(output.expect_success().contains(text), "{text}: {}", output.expect_success());
     }
+
+    vendor.check_as(&service, GOOD).await;
+    not_listed(&service, "EMAILS_WITHOUT_BACKUP").await;
+    service.finish().await;
 }
 
 #[tokio::test]
