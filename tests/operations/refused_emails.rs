@@ -196,10 +196,13 @@ async fn a_refused_recipient_is_found_with_the_subject_of_its_email() {
 }
 
 #[tokio::test]
-async fn refused_emails_are_marked_as_seen_in_the_console() {
+async fn refused_emails_are_counted_and_marked_as_seen_in_the_console() {
     let system = System::start().await;
-    system.refuse(invalid("ada@example.org", "Invoice")).await;
-    listed(&system.service, "RECENT_REFUSALS", |_| true).await;
+    for name in ["ada", "bob"] {
+        system.refuse(invalid(&format!("{name}@example.org"), "Invoice")).await;
+    }
+    listed(&system.service, "RECENT_REFUSALS", |problem| problem.summary.starts_with("2 emails of client default"))
+        .await;
     let console = system.console().await;
     console.get("").await.assert(200, "Mark as seen");
     console.post("mark-seen", "").await.assert(400, "client: is missing");
@@ -462,15 +465,4 @@ async fn nothing_is_kept_of_a_caller_without_a_key() {
     system.service.finish().await;
     let subjects: Vec<String> = system.database.scalar("select array_agg(subject) from refused_email").await;
     assert_eq!(subjects, ["Known"]);
-}
-
-#[tokio::test]
-async fn the_problem_counts_the_refused_emails() {
-    let system = System::start().await;
-    for name in ["ada", "bob"] {
-        system.refuse(invalid(&format!("{name}@example.org"), "Invoice")).await;
-    }
-    listed(&system.service, "RECENT_REFUSALS", |problem| problem.summary.starts_with("2 emails of client default"))
-        .await;
-    system.service.finish().await;
 }

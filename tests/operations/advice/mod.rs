@@ -21,15 +21,15 @@ use postrider_test_support::{
 };
 use secrecy::ExposeSecret;
 
-/// Makes a test of each case, which is called with its code.
+/// Makes a test of each case, which is called with its codes.
 macro_rules! cases {
-    ($($(#[$attribute:meta])* $code:literal => $module:ident::$case:ident,)*) => {
-        const WITH_CASE: &[&str] = &[$($code),*];
+    ($($(#[$attribute:meta])* $($code:literal)|+ => $module:ident::$case:ident,)*) => {
+        const WITH_CASE: &[&str] = &[$($($code),+),*];
         $(
             #[tokio::test]
             $(#[$attribute])*
             async fn $case() {
-                $module::$case($code).await;
+                $module::$case($($code),+).await;
             }
         )*
     };
@@ -39,8 +39,7 @@ cases! {
     #[ignore = "slow"]
     "DATABASE_UNAVAILABLE" => process::the_session_that_stops_writes_is_shown,
     "DATABASE_UNAVAILABLE" => process::the_session_that_stops_the_list_is_shown,
-    "NO_PARTITION" => process::the_table_for_today_is_created,
-    "FEW_PARTITIONS" => process::the_tables_for_the_coming_days_are_created,
+    "NO_PARTITION" | "FEW_PARTITIONS" => process::the_tables_for_today_and_the_coming_days_are_created,
     "CONTENT_STORE_FAILING" => process::the_fault_of_the_content_store_is_shown,
     "SQL_INTAKE_FAILING" => process::a_source_is_installed,
     "RELOAD_FAILED" => process::the_wrong_setting_is_shown,
@@ -48,10 +47,9 @@ cases! {
     "ALERT_CHANNEL_FAILING" => process::the_refusal_of_a_notice_is_shown,
     "ROLE_MISSING" => process::a_process_with_the_missing_role_is_started,
     "NOTHING_SENT" => providers::the_provider_at_which_emails_hang_is_shown,
-    "NOTHING_SENT" => providers::both_stopped_providers_are_shown,
     #[ignore = "slow"]
     "NOTHING_SENT" => providers::emails_that_all_providers_reject_are_listed,
-    "NO_SECOND_PROVIDER" => providers::the_stopped_backup_is_shown,
+    "NO_SECOND_PROVIDER" | "NOTHING_SENT" => providers::the_stopped_providers_are_shown,
     "PROVIDER_OFF" => providers::a_provider_is_turned_on,
     #[ignore = "slow"]
     "PROVIDER_FAILING" => providers::a_failing_provider_is_tested_and_put_back,
@@ -63,9 +61,8 @@ cases! {
     "PROVIDER_SLOW" => providers::a_slow_backup_is_not_blamed_on_the_first_provider,
     #[ignore = "slow"]
     "MANY_ATTEMPTS_FAILED" => providers::emails_that_failed_over_are_listed,
-    "PROVIDER_DEMOTED" => providers::the_emails_of_a_demotion_are_listed_and_counted,
+    "PROVIDER_DEMOTED" | "EMAILS_NOT_DELIVERED" => providers::the_emails_of_a_demotion_are_listed_and_counted,
     "PROVIDER_DEMOTED" => providers::a_suspended_provider_is_put_back,
-    "EMAILS_NOT_DELIVERED" => providers::the_emails_of_an_ended_demotion_are_counted,
     "MANY_BOUNCES" => messages::bounced_emails_are_listed,
     "MESSAGES_FAILED" => messages::failed_messages_are_listed,
     "MANY_WRONG_ADDRESSES" => messages::wrong_addresses_are_listed,

@@ -50,24 +50,18 @@ async fn assert_lock_is_shown(code: &str, lock: &'static str) {
     system.app.finish().await;
 }
 
-pub async fn the_table_for_today_is_created(code: &str) {
-    assert_partition_is_created(code, 0).await;
-}
-
-pub async fn the_tables_for_the_coming_days_are_created(code: &str) {
-    assert_partition_is_created(code, 2).await;
-}
-
-async fn assert_partition_is_created(code: &str, days_ahead: u32) {
+pub async fn the_tables_for_today_and_the_coming_days_are_created(today: &str, coming: &str) {
     let system = System::start_with(only_api).await;
     let database = &system.app.database;
-    let day = format!("select to_char((now() at time zone 'UTC')::date + {days_ahead}, 'YYYYMMDD')");
-    let day: String = database.scalar(&day).await;
-    database.execute(&format!("drop table if exists message_{day}, event_{day}")).await;
-    let [migrate] = system.advice(code).await;
-    system.run(&migrate).await.expect_success();
-    not_listed(&system.app, code).await;
-    system.app.send(email_to("ada@example.net")).await;
+    for (code, days_ahead) in [(today, 0), (coming, 2)] {
+        let day = format!("select to_char((now() at time zone 'UTC')::date + {days_ahead}, 'YYYYMMDD')");
+        let day: String = database.scalar(&day).await;
+        database.execute(&format!("drop table if exists message_{day}, event_{day}")).await;
+        let [migrate] = system.advice(code).await;
+        system.run(&migrate).await.expect_success();
+        not_listed(&system.app, code).await;
+        system.app.send(email_to(&format!("ada-{days_ahead}@example.net"))).await;
+    }
     system.app.finish().await;
 }
 

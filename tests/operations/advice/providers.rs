@@ -18,25 +18,19 @@ use super::{System, set_fault};
 /// A fault that sends emails on to the next provider.
 const OUTAGE: &str = "status:mail:451 4.3.0 mail system full";
 
-pub async fn both_stopped_providers_are_shown(code: &str) {
-    assert_shown_as_off(code, &["backup", "primary"]).await;
-}
-
-pub async fn the_stopped_backup_is_shown(code: &str) {
-    assert_shown_as_off(code, &["backup"]).await;
-}
-
-async fn assert_shown_as_off(code: &str, names: &[&str]) {
+pub async fn the_stopped_providers_are_shown(of_backup: &str, of_both: &str) {
     let system = System::start().await;
-    for name in names {
+    let mut names = Vec::new();
+    for (name, code) in [("backup", of_backup), ("primary", of_both)] {
         system.app.set_provider_mode(name, ProviderMode::Off).await.unwrap();
+        names.push(name);
+        let [show] = system.advice(code).await;
+        let shown = system.run(&show).await;
+        let off = shown.expect_success().lines().filter(|row| row.contains("  off  "));
+        let mut off = Vec::from_iter(off.filter_map(|row| row.split(' ').next()));
+        off.sort_unstable();
+        assert_eq!(off, names, "{shown:#?}");
     }
-    let [show] = system.advice(code).await;
-    let shown = system.run(&show).await;
-    let off = shown.expect_success().lines().filter(|row| row.contains("  off  "));
-    let mut off = Vec::from_iter(off.filter_map(|row| row.split(' ').next()));
-    off.sort_unstable();
-    assert_eq!(off, names, "{shown:#?}");
     system.app.finish().await;
 }
 
@@ -287,13 +281,16 @@ async fn assert_two_are_counted(system: &System, count: &str) {
     assert_eq!(system.app.database.count("message").await, 3);
 }
 
-pub async fn the_emails_of_a_demotion_are_listed_and_counted(code: &str) {
+pub async fn the_emails_of_a_demotion_are_listed_and_counted(code: &str, when_ended: &str) {
     let (system, confirmed, ids) = with_silent_provider().await;
     set_demotions(&system, &[Demotion { is_confirmed: false, ..confirmed.clone() }]).await;
     let [list] = system.advice(code).await;
     system.assert_lists(&list, &ids).await;
     set_demotions(&system, &[confirmed]).await;
     let [count] = system.advice(code).await;
+    assert_two_are_counted(&system, &count).await;
+    set_demotions(&system, &[]).await;
+    let [count] = system.advice(when_ended).await;
     assert_two_are_counted(&system, &count).await;
     system.app.finish().await;
 }
@@ -306,14 +303,5 @@ pub async fn a_suspended_provider_is_put_back(code: &str) {
     assert_two_are_counted(&system, &count).await;
     system.run("postrider providers set primary on").await.expect_success();
     not_listed(&system.app, code).await;
-    system.app.finish().await;
-}
-
-pub async fn the_emails_of_an_ended_demotion_are_counted(code: &str) {
-    let (system, demotion, _) = with_silent_provider().await;
-    set_demotions(&system, &[demotion]).await;
-    set_demotions(&system, &[]).await;
-    let [count] = system.advice(code).await;
-    assert_two_are_counted(&system, &count).await;
     system.app.finish().await;
 }
