@@ -450,7 +450,7 @@ impl StoredMessage {
         }
         let current = self.interrupted_attempt();
         // While its lease lasts, the outcome of an attempt may still come.
-        let reply = if self.row.due_at.is_some_and(|end| end <= now) { Reply::Lost } else { Reply::Awaited };
+        let reply = if self.row.has_lease_expired(now) { Reply::Lost } else { Reply::Awaited };
         let open = self.open();
         let proof = |one: &RecipientIndex| Some((*one, self.proof(*one, current.as_ref(), reply)?));
         let mut proven = Vec::from_iter(open.iter().filter_map(proof));

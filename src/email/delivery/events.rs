@@ -128,6 +128,12 @@ pub struct IncomingEvent {
 }
 
 impl IncomingEvent {
+    /// Whether it may be a bounce of another address than its message has. An erased address cannot be compared.
+    pub fn may_be_about_other_address(&self, recipients: &[String]) -> bool {
+        let names_address = self.event.bounce.is_some() && self.event.recipient.is_some();
+        self.is_about_other_address || (names_address && recipients == [ERASED_ADDRESS])
+    }
+
     /// Whether the event says that the provider has suspended the whole account. Such an event names no email.
     pub fn suspends_account(&self) -> bool {
         let names_email =

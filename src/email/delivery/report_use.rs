@@ -1,8 +1,10 @@
 //! Decides whether a report is stored. Webhooks, suppressions, demotions and automatic copies all follow from stored
 //! reports, and providers also post a bounce or a delay for an email that they have refused.
 
+use time::OffsetDateTime;
+
 use super::{
-    History, RecordedEvent, StoredMessage,
+    History, Reach, RecordedEvent, StoredMessage,
     attribution::{Reply, attempts, attempts_for},
 };
 use crate::message::RecipientIndex;
@@ -13,7 +15,7 @@ pub enum ReportUse {
     /// It can only be about a refusal. The history has that already, and another attempt may deliver the email.
     Drop,
     /// It is a bounce after a server error, which is usually a refusal too. It counts once an operator has confirmed that
-    /// the email was sent.
+    /// the email was sent, or once the accepted attempt has bounced too.
     AwaitConfirmation,
     /// It may have overtaken the reply of its attempt.
     AwaitOutcome,
@@ -22,13 +24,14 @@ pub enum ReportUse {
 
 impl StoredMessage {
     /// What to do with a report that has just arrived, or was withheld.
-    pub fn report_use(&self, report: &RecordedEvent) -> ReportUse {
+    pub fn report_use(&self, report: &RecordedEvent, now: OffsetDateTime) -> ReportUse {
         if report.event.kind.shows_delivery() {
             return ReportUse::Record;
         }
         let is_asked = self.row.provider.as_ref() == Some(&report.event.provider);
         if is_asked && self.row.begun_at.is_some_and(|begun_at| begun_at <= report.received_at) {
-            return ReportUse::AwaitOutcome;
+            // Without its lease, the attempt counts as a lost reply.
+            return if self.row.has_lease_expired(now) { ReportUse::Record } else { ReportUse::AwaitOutcome };
         }
         if report.denies_address() {
             return ReportUse::Record;
@@ -53,11 +56,11 @@ fn use_for(history: History<'_>, report: &RecordedEvent, recipient: RecipientInd
     }
     // A later attempt may be the one that the operator has confirmed.
     let is_outdated = attempts[last + 1..].iter().any(|later| later.is_in_doubt() && later.is_at_provider_of(report));
-    if history.is_confirmed(recipient) && !is_outdated {
-        ReportUse::Record
-    } else if report.is_bounce() {
-        ReportUse::AwaitConfirmation
-    } else {
-        ReportUse::Drop
+    let is_confirmed = history.is_confirmed(recipient) && !is_outdated;
+    if !is_confirmed && !report.is_bounce() {
+        return ReportUse::Drop;
     }
+    // An accepted email is in doubt only after a bounce. So the client knows of one, and this one may end the doubt.
+    let has_bounced = history.is_accepted(recipient) && matches!(history.reach(recipient), Reach::Maybe(_));
+    if is_confirmed || has_bounced { ReportUse::Record } else { ReportUse::AwaitConfirmation }
 }

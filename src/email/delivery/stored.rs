@@ -180,6 +180,11 @@ impl Row {
         self.expire_at.is_some_and(|at| at <= now)
     }
 
+    /// Whether the outcome of an attempt in progress is overdue.
+    pub(super) fn has_lease_expired(&self, now: OffsetDateTime) -> bool {
+        self.due_at.is_some_and(|end| end <= now)
+    }
+
     /// Counts an entry of the history, if it is an attempt.
     pub fn count_attempt(&mut self, entry: &HistoryEntry) {
         if let Some(attempt) = LastAttempt::of(entry) {

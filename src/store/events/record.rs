@@ -42,6 +42,7 @@ const CLOCK_TOLERANCE: Duration = Duration::from_hours(24);
 #[derive(Clone)]
 pub struct EventRecorder {
     log: EventLog,
+    outbox: Outbox,
     queue: mpsc::Sender<Call>,
 }
 
@@ -55,8 +56,9 @@ impl EventRecorder {
     /// Starts a task, which ends when the last clone is dropped.
     pub fn new(log: EventLog, settings: &config::Suppression) -> Self {
         let (queue, calls) = mpsc::channel(MAX_BATCH_EVENTS);
-        tokio::spawn(commit_in_groups(log.clone(), settings.complaints, calls));
-        Self { log, queue }
+        let outbox = Outbox::new(log.database.clone(), log.clone(), log.statistics.clone());
+        tokio::spawn(commit_in_groups(log.clone(), outbox.clone(), settings.complaints, calls));
+        Self { log, outbox, queue }
     }
 
     /// Stores events, and returns when they are committed. After an error some may be stored, but a retry is safe.
@@ -64,13 +66,14 @@ impl EventRecorder {
     #[boxed]
     pub async fn record(&self, mut events: Vec<IncomingEvent>, others: &[ProviderName]) -> Result<(), StoreError> {
         self.log.match_provider_ids(&mut events, others).await?;
-        self.log.retain_recordable(&mut events).await?;
+        let with_withheld = self.log.retain_recordable(&mut events).await?;
         if events.is_empty() {
             return Ok(());
         }
         let (reply, result) = oneshot::channel();
         self.queue.send(Call { events, reply }).await.map_err(|_| process_stopping())?;
-        result.await.map_err(|_| process_stopping())?
+        result.await.map_err(|_| process_stopping())??;
+        self.outbox.release_withheld_of(&with_withheld).await
     }
 }
 
@@ -78,8 +81,7 @@ fn process_stopping() -> StoreError {
     StoreError::Unavailable("the process is stopping".into())
 }
 
-async fn commit_in_groups(log: EventLog, complaints: ComplaintScope, mut calls: mpsc::Receiver<Call>) {
-    let outbox = Outbox::new(log.database.clone(), log.clone(), log.statistics.clone());
+async fn commit_in_groups(log: EventLog, outbox: Outbox, complaints: ComplaintScope, mut calls: mpsc::Receiver<Call>) {
     let mut group: Vec<Call> = Vec::new();
     while calls.recv_many(&mut group, MAX_BATCH_EVENTS).await > 0 {
         let events: Vec<&IncomingEvent> = group.iter().flat_map(|call| &call.events).collect();
@@ -425,7 +427,8 @@ impl<'a> EventColumns<'a> {
         self.kind.push(event.kind.as_str());
         self.bounce_reason.push(event.bounce.map(|bounce| bounce.reason.as_str()));
         self.permanent.push(event.bounce.map(|bounce| bounce.permanent));
-        self.is_about_other_address.push(matched.incoming.is_about_other_address);
+        let recipients = matched.message.map_or(&[][..], |message| &message.recipients);
+        self.is_about_other_address.push(matched.incoming.may_be_about_other_address(recipients));
         self.cause.push(event.cause.map(EventCause::as_str));
         self.recipient_index.push(matched.recipient_index.and_then(|index| index.try_into().ok()));
         self.client.push(matched.message.map(|message| message.client.as_str()));

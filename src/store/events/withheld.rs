@@ -42,28 +42,33 @@ struct WithheldBounce {
 }
 
 impl Outbox {
-    /// Looks again at the reports that wait for an outcome. The end of a round does that too, but an attempt can also end
-    /// with its process. Runs one SQL statement if there is no such report.
+    /// Looks again at the reports that wait for an outcome. The end of a round does that too, but not if it is
+    /// put back, or if the previous release runs it. Runs one SQL statement if there is no such report.
     #[boxed]
     pub async fn release_withheld_bounces(&self) -> Result<(), StoreError> {
         let pool = &self.database().general_pool;
         let statement =
             || sqlx::query_scalar!("select message_id from withheld_bounce where detail is not null").fetch_all(pool);
-        let ids = pool.with_retries("record_events", statement).await?;
-        self.change("record_events", &ids, Mode::Write, |_| {}).await.map(drop)
+        self.release_withheld_of(&pool.with_retries("record_events", statement).await?).await
+    }
+
+    /// Looks again at the withheld reports of these messages, as each change does. Runs no statement if there is none.
+    pub(crate) async fn release_withheld_of(&self, ids: &[Uuid]) -> Result<(), StoreError> {
+        self.change("record_events", ids, Mode::Write, |_| {}).await.map(drop)
     }
 }
 
 impl EventLog {
-    /// Leaves the events that are to be recorded. Runs no statement if none is a bounce or a delay of a message.
-    pub(super) async fn retain_recordable(&self, events: &mut Vec<IncomingEvent>) -> Result<(), StoreError> {
+    /// Leaves the events that are to be recorded, and returns the messages whose withheld reports those may release. Runs
+    /// no statement if none is a bounce or a delay of a message.
+    pub(super) async fn retain_recordable(&self, events: &mut Vec<IncomingEvent>) -> Result<Vec<Uuid>, StoreError> {
         let mut messages = self.read_and_withhold(events, Mode::DryRun).await?;
         // Under the lock, an outcome or a confirmation either finds the bounce, or is found here.
         if events.iter().any(|incoming| is_wait(report_use(incoming, &messages))) {
             messages = self.read_and_withhold(events, Mode::Write).await?;
         }
         events.retain(|incoming| report_use(incoming, &messages) == ReportUse::Record);
-        Ok(())
+        Ok(messages.iter().filter(|change| change.has_withheld_bounce).map(|change| change.id).collect())
     }
 
     /// Returns the messages of the bounces and delays.
@@ -91,7 +96,7 @@ impl EventLog {
             let Some(index) = change::position(changes, row.message_id) else { continue };
             let change = &mut changes[index];
             let report = row.to_report(change)?;
-            match change.message.report_use(&report) {
+            match change.message.report_use(&report, change.now) {
                 ReportUse::AwaitOutcome => {}
                 ReportUse::AwaitConfirmation => row.remove_detail(tx).await?,
                 ReportUse::Drop => row.delete(tx).await?,
@@ -192,7 +197,7 @@ impl WithheldBounce {
     }
 }
 
-/// Runs no statement if none of the messages has a withheld bounce.
+/// The latest comes first, since it can release earlier ones. Runs no statement if none of the messages has any.
 async fn read_withheld(tx: &mut Tx, changes: &[Change]) -> sqlx::Result<Vec<WithheldBounce>> {
     let ids = Vec::from_iter(changes.iter().filter(|change| change.has_withheld_bounce).map(|change| change.id));
     if ids.is_empty() {
@@ -206,7 +211,7 @@ async fn read_withheld(tx: &mut Tx, changes: &[Change]) -> sqlx::Result<Vec<With
             detail, cause, is_about_other_address
         from withheld_bounce
         where message_id = any ($1)
-        order by received_at
+        order by received_at desc
         ",
         &ids
     );
@@ -221,7 +226,7 @@ async fn withhold(tx: &mut Tx, events: &[IncomingEvent], messages: &mut [Change]
         };
         let change = &mut messages[index];
         let report = as_report(incoming, change);
-        let detail = match change.message.report_use(&report) {
+        let detail = match change.message.report_use(&report, change.now) {
             ReportUse::AwaitOutcome => {
                 change.apply(Event::ReportWithheld);
                 Some(one_line(&report.event.detail, Verdict::DETAIL_LIMIT))
@@ -229,6 +234,7 @@ async fn withhold(tx: &mut Tx, events: &[IncomingEvent], messages: &mut [Change]
             ReportUse::AwaitConfirmation => None,
             ReportUse::Drop | ReportUse::Record => continue,
         };
+        change.has_withheld_bounce = true;
         let event = &report.event;
         let statement = sqlx::query!(
             "
@@ -259,7 +265,7 @@ async fn withhold(tx: &mut Tx, events: &[IncomingEvent], messages: &mut [Change]
 
 fn report_use(incoming: &IncomingEvent, messages: &[Change]) -> ReportUse {
     let change = doubted_message(incoming).and_then(|id| change::find(messages, id));
-    change.map_or(ReportUse::Record, |change| change.message.report_use(&as_report(incoming, change)))
+    change.map_or(ReportUse::Record, |change| change.message.report_use(&as_report(incoming, change), change.now))
 }
 
 fn is_wait(report_use: ReportUse) -> bool {
@@ -273,7 +279,7 @@ fn as_report(incoming: &IncomingEvent, change: &Change) -> RecordedEvent {
         event: DeliveryEvent { at: plausible_time(&incoming.event, change.now), ..incoming.event.clone() },
         recipient_index: index.and_then(|index| index.try_into().ok()).map(RecipientIndex),
         received_at: change.now,
-        is_about_other_address: incoming.is_about_other_address,
+        is_about_other_address: incoming.may_be_about_other_address(&change.addresses),
     }
 }
 

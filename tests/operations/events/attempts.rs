@@ -94,10 +94,24 @@ async fn a_bounce_after_a_500_and_a_delivered_retry_counts_only_if_it_can_be_abo
 
     site.post_about_first_attempt(&id, bounce(&id, "first", BounceReason::Blocked).remove(0)).await;
     site.assert_is_not_sent_again(&id, EmailResult::Delivered, "DELIVERED").await;
-    let later =
-        IncomingEvent { deduplication_key: "later".into(), ..bounce(&id, "first", BounceReason::Other).remove(0) };
-    record(&site.app.database, vec![later]).await;
+    site.app.database.execute("delete from withheld_bounce").await;
+    record(&site.app.database, bounce(&id, "first", BounceReason::Other)).await;
     site.assert_is_not_sent_again(&id, EmailResult::Unknown, "BOUNCED").await;
+    site.app.finish().await;
+}
+
+#[tokio::test]
+async fn the_bounce_of_a_500_counts_once_its_retry_has_bounced_too() {
+    let site = Site::alone("status:500").await;
+    let id = site.sent_until(email_to(ADA), Status::RequiredResend).await;
+    site.a_minute_later("none").await;
+    site.app.run_next_round(&id).await;
+    site.post_about_first_attempt(&id, bounce(&id, "first", BounceReason::MailboxFull).remove(0)).await;
+    assert_eq!(site.result(&id).await, EmailResult::Sent);
+
+    let later = bounce(&id, "first", BounceReason::MailboxFull).remove(0);
+    record(&site.app.database, vec![IncomingEvent { deduplication_key: "later".into(), ..later }]).await;
+    assert_eq!(site.result(&id).await, EmailResult::NotArrived);
     site.app.finish().await;
 }
 
@@ -141,6 +155,10 @@ async fn an_email_that_bounces_after_its_erasure_has_not_arrived() {
 
     assert_eq!(site.result(&id).await, EmailResult::NotArrived);
     assert_eq!(site.app.database.columns_containing(ADA).await, [""; 0]);
+
+    // The bounce may be that of an alias's member, so it does not undo a delivery.
+    site.post_about_first_attempt(&id, event(id.parse().unwrap(), "first", Delivered, ADA)).await;
+    assert_eq!(site.result(&id).await, EmailResult::Unknown);
     site.app.finish().await;
 }
 

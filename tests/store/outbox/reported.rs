@@ -1,7 +1,7 @@
 //! Delivery events that settle an unknown outcome.
 
 use postrider_email::{
-    delivery::{Attempt, DeliveryEventKind, IncomingEvent, OutcomeClass, PartialReports, ProviderName, Reach, Status},
+    delivery::{Attempt, DeliveryEventKind, IncomingEvent, OutcomeClass, ProviderName, Reach, Status},
     message::{RecipientIndex, UnknownOutcome},
 };
 use postrider_store::{ClaimedMessage, Mode};
@@ -135,7 +135,7 @@ async fn a_delay_that_overtakes_its_deferral_is_dropped() {
 }
 
 #[tokio::test]
-async fn a_bounce_whose_attempt_has_crashed_is_recorded_by_maintenance_or_before_the_next_attempt() {
+async fn a_bounce_whose_attempt_has_crashed_is_recorded_by_maintenance_or_by_the_takeover() {
     let db = Database::new().await;
     for (stored, is_by_maintenance) in [(0, true), (1, false)] {
         let claimed = overtaken(&db).await;
@@ -143,11 +143,10 @@ async fn a_bounce_whose_attempt_has_crashed_is_recorded_by_maintenance_or_before
         assert_eq!(db.count("delivery_event").await, stored);
 
         let_leases_run_out(&db).await;
-        claim(&db.outbox, 1).await;
         if is_by_maintenance {
             db.outbox.release_withheld_bounces().await.unwrap();
         } else {
-            assert!(db.outbox.settle_reported(&[claimed.lease.id.as_uuid()], PartialReports::Settle).await.unwrap());
+            assert!(claim(&db.outbox, 1).await.is_empty());
         }
         assert_eq!((status(&db, &claimed).await, db.count("delivery_event").await), (Status::SuccessSent, stored + 1));
     }

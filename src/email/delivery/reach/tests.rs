@@ -184,15 +184,20 @@ fn a_report_is_stored_unless_it_can_only_be_about_a_refusal() {
         ("a:500, a:delayed", ReportUse::Drop),
         ("a:500, a:blocked", ReportUse::AwaitConfirmation),
         ("a:500, a:accepted, a:blocked@0", ReportUse::AwaitConfirmation),
+        ("a:500, a:accepted, a:blocked, a:blocked@0", ReportUse::Record),
+        ("a:500, b:accepted, b:blocked, a:blocked", ReportUse::Record),
         ("a:500, confirmed, a:blocked", ReportUse::Record),
         ("a:500, a:500, a:blocked, confirmed", ReportUse::Record),
         ("a:500, a:blocked, a:503, confirmed", ReportUse::Record),
         ("a:500, a:blocked, a:500, confirmed", ReportUse::AwaitConfirmation),
         ("a:500, a:blocked, a:lost, confirmed", ReportUse::AwaitConfirmation),
     ] {
-        let (entries, reports) = steps(text);
-        let row = Row::new(Status::RequiredResend, reports[0].received_at);
-        assert_eq!(StoredMessage { entries, ..StoredMessage::new(row, 1) }.report_use(&reports[0]), expected, "{text}");
+        // The question is about the last report.
+        let (entries, mut reports) = steps(text);
+        let report = reports.pop().unwrap();
+        let row = Row::new(Status::RequiredResend, report.received_at);
+        let message = StoredMessage { entries, reports, ..StoredMessage::new(row, 1) };
+        assert_eq!(message.report_use(&report, report.received_at), expected, "{text}");
     }
 }
 

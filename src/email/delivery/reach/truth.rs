@@ -320,10 +320,10 @@ impl World {
 
     /// What the store does when a report arrives, and with each change of the message.
     fn look_at_reports(&mut self) {
-        for report in std::mem::take(&mut self.withheld) {
-            match self.message.report_use(&report) {
+        for report in std::mem::take(&mut self.withheld).into_iter().rev() {
+            match self.message.report_use(&report, self.now) {
                 ReportUse::Record => self.message.reports.push(RecordedEvent { received_at: self.now, ..report }),
-                ReportUse::AwaitConfirmation | ReportUse::AwaitOutcome => self.withheld.push(report),
+                ReportUse::AwaitConfirmation | ReportUse::AwaitOutcome => self.withheld.insert(0, report),
                 ReportUse::Drop => {}
             }
         }

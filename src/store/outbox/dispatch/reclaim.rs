@@ -127,6 +127,13 @@ impl Outbox {
         let (tx, mut changes) = change::begin(&self.database, &ids, Mode::DryRun, Extent::History).await?;
         tx.commit().await?;
         changes.retain(|change| change.version.as_ref() == Some(&found[&change.id].version));
+        // A report may have waited for the outcome that is overdue. If it settles the message, the write leaves that out.
+        let withheld =
+            Vec::from_iter(changes.iter().filter(|change| change.has_withheld_bounce).map(|change| change.id));
+        if !withheld.is_empty() {
+            let (tx, mut locked) = change::begin(&self.database, &withheld, Mode::Write, Extent::History).await?;
+            self.commit(tx, &mut locked, Mode::Write).await?;
+        }
 
         let tokens = new_tokens(changes.len());
         for (change, &token) in changes.iter_mut().zip(&tokens) {

@@ -20,11 +20,10 @@ impl Outbox {
         let settle = |change: &mut Change| change.apply(Event::Reported(partial));
         // Most events have nothing to settle, and must not wait for the lock of their message.
         let mut found = self.change("recover", &self.with_reports(ids).await?, Mode::DryRun, settle).await?;
-        // A report may still wait for an attempt that has ended with its process.
-        found.retain(|change| change.is_applied() || change.has_withheld_bounce);
+        found.retain(Change::is_applied);
         let ids = Vec::from_iter(found.iter().map(|change| change.id));
         let mut settled = self.change("settle", &ids, Mode::Write, settle).await?;
-        settled.retain(Change::has_changed);
+        settled.retain(Change::is_applied);
         for change in &settled {
             tracing::info!(message_id = %change.id, "a delivery event has settled an unknown outcome");
         }
@@ -58,7 +57,7 @@ impl Outbox {
         Ok(found.map(earlier).unwrap_or_default())
     }
 
-    /// Those of these messages that are not finished, and have a delivery event that is stored or awaits an outcome.
+    /// Those of these messages that are not finished, and have a delivery event.
     async fn with_reports(&self, ids: &[Uuid]) -> Result<Vec<Uuid>, StoreError> {
         if ids.is_empty() {
             return Ok(Vec::new());
@@ -68,10 +67,7 @@ impl Outbox {
                 r#"
                 select id as "id!"
                 from unnest($1::uuid[]) as wanted (id)
-                where (
-                        (select true from delivery_event where message_id = wanted.id limit 1)
-                        or (select true from withheld_bounce where message_id = wanted.id and detail is not null limit 1)
-                    )
+                where (select true from delivery_event where message_id = wanted.id limit 1)
                     and (select true from pending where pending.id = wanted.id)
                 "#,
                 ids

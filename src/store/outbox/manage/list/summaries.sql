@@ -138,7 +138,7 @@ state as not materialized (
     select
         message_id, status, null, null, finished_at, attempts, rounds,
         coalesce(last_provider, provider), coalesce(last_class, class), coalesce(last_code, code),
-        class = 'ACCEPTED' and verdicts is null, offered,
+        kind = 'ATTEMPT' and class = 'ACCEPTED' and verdicts is null, offered,
         false, false
     from event
     where message_id between $2 and $3
