@@ -91,12 +91,6 @@ fn mistakes_in_the_structure_are_repaired_and_hide_no_program() {
 }
 
 #[test]
-fn an_address_in_the_name_of_the_sender_stays_a_name() {
-    let email = shown("From: ada@example.org via Tracker <shop@example.com>\r\n\r\nHello");
-    assert_eq!(mailboxes(email.from()), ["ada@example.org via Tracker|shop@example.com"]);
-}
-
-#[test]
 fn names_and_addresses_in_one_encoded_word_or_without_quotes_are_kept() {
     let word = |text: &str| format!("=?utf-8?b?{}?=", BASE64_STANDARD.encode(text));
     let (from, reply_to) = (word("Bücher <books@example.com>"), word("Jürgen Groß <bob@example.org>, cy@example.org"));

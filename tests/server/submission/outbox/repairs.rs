@@ -92,3 +92,12 @@ async fn only_the_part_with_a_long_line_is_encoded_again() {
     }
     system.app.finish().await;
 }
+
+#[tokio::test]
+async fn an_address_in_the_name_of_the_sender_stays_a_name() {
+    let system = System::start(|setup| setup).await;
+    let email = system.relayed("From: ada@example.org via Tracker <shop@example.com>\r\n\r\nHello").await;
+    let senders = Vec::from_iter(email.from().unwrap().mailboxes().map(|it| (it.name(), it.address())));
+    assert_eq!(senders, [(Some("ada@example.org via Tracker"), Some(FROM))]);
+    system.app.finish().await;
+}
