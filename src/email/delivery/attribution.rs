@@ -47,17 +47,16 @@ impl StoredAttempt<'_> {
         self.entry.is_restore() || self.has_called_provider_of(report)
     }
 
-    /// Whether the report is stamped at the time of this call.
-    pub(super) fn was_running_at_stamp_of(&self, report: &RecordedEvent) -> bool {
-        let ended_at = self.entry.at + self.entry.duration.unwrap_or_default();
-        self.had_begun_at_stamp_of(report) && report.event.at <= ended_at + STAMP_TOLERANCE
+    /// Whether the report is stamped after the end of this call.
+    pub(super) fn had_ended_at_stamp_of(&self, report: &RecordedEvent) -> bool {
+        self.entry.at + self.entry.duration.unwrap_or_default() + STAMP_TOLERANCE < report.event.at
     }
 
     fn has_called_provider_of(&self, report: &RecordedEvent) -> bool {
         self.entry.provider.as_ref() == Some(&report.event.provider)
     }
 
-    fn had_begun_at_stamp_of(&self, report: &RecordedEvent) -> bool {
+    pub(super) fn had_begun_at_stamp_of(&self, report: &RecordedEvent) -> bool {
         self.had_begun_at(report.event.at.saturating_add(STAMP_TOLERANCE))
     }
 

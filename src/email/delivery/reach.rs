@@ -208,10 +208,12 @@ impl<'a> RecipientHistory<'a> {
             && (attempt.reply == Reply::Accepted || attempt.is_at_provider_of(bounce.recorded))
     }
 
-    /// Whether the bounce is stamped at the time of a refusal, which it may only report once more.
+    /// Whether the bounce is stamped while its provider was refusing the email, so that it may only report that once more.
+    /// Of a long series of refusals, only the first and the last are read.
     fn may_repeat_refusal(&self, bounce: &Report<'_>) -> bool {
-        let mut attempts = bounce.attempts.iter().map(|index| self.attempts[*index]);
-        attempts.any(|attempt| !attempt.may_have_sent() && attempt.was_running_at_stamp_of(bounce.recorded))
+        let report = bounce.recorded;
+        let refusals = || self.attempts.iter().filter(|it| !it.may_have_sent() && it.is_at_provider_of(report));
+        refusals().any(|it| it.had_begun_at_stamp_of(report)) && refusals().any(|it| !it.had_ended_at_stamp_of(report))
     }
 
     /// Whether it has turned out since this attempt that the address does not exist. A rejection shows that only for a

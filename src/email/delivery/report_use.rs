@@ -4,7 +4,7 @@
 use time::OffsetDateTime;
 
 use super::{
-    History, Reach, RecordedEvent, StoredMessage,
+    History, RecordedEvent, StoredMessage,
     attribution::{Reply, attempts, attempts_for},
 };
 use crate::message::RecipientIndex;
@@ -15,7 +15,7 @@ pub enum ReportUse {
     /// It can only be about a refusal. The history has that already, and another attempt may deliver the email.
     Drop,
     /// It is a bounce after a server error, which is usually a refusal too. It counts once an operator has confirmed that
-    /// the email was sent, or once the accepted attempt has bounced too.
+    /// the email was sent, or once another attempt has bounced too.
     AwaitConfirmation,
     /// It may have overtaken the reply of its attempt.
     AwaitOutcome,
@@ -60,7 +60,8 @@ fn use_for(history: History<'_>, report: &RecordedEvent, recipient: RecipientInd
     if !is_confirmed && !report.is_bounce() {
         return ReportUse::Drop;
     }
-    // An accepted email is in doubt only after a bounce. So the client knows of one, and this one may end the doubt.
-    let has_bounced = history.is_accepted(recipient) && matches!(history.reach(recipient), Reach::Maybe(_));
+    // The client then knows of a bounce anyway, and this one may end the doubt.
+    let mut own = history.reports.iter().filter(|stored| stored.recipient_index == Some(recipient));
+    let has_bounced = own.any(|stored| stored.is_bounce() && !stored.denies_address());
     if is_confirmed || has_bounced { ReportUse::Record } else { ReportUse::AwaitConfirmation }
 }

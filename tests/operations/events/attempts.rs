@@ -5,7 +5,7 @@ use postrider_email::delivery::{
     DeliveryEventKind::{Delayed, Delivered},
     IncomingEvent,
 };
-use postrider_proto::v1::{EmailResult, Status, StreamEventsRequest};
+use postrider_proto::v1::{EmailResult, ProviderMode, Status, StreamEventsRequest};
 use postrider_test_support::{
     caller::{at, email_to, held},
     events::reports::{event, record},
@@ -36,8 +36,8 @@ impl Site {
         self.app.wait_for(id, Status::Canceled).await;
     }
 
-    async fn post_delivery(&self, id: &str) {
-        record(&self.app.database, vec![event(id.parse().unwrap(), "first", Delivered, ADA)]).await;
+    async fn post_delivery(&self, id: &str, provider: &str) {
+        record(&self.app.database, vec![event(id.parse().unwrap(), provider, Delivered, ADA)]).await;
     }
 
     /// Posts a report that is stamped at the start of the first attempt.
@@ -69,17 +69,18 @@ async fn the_delay_of_a_deferral_does_not_settle_a_later_lost_reply() {
 
 #[tokio::test]
 async fn the_bounce_of_a_rejection_is_not_held_against_the_retry() {
-    let site = Site::alone("reject:*").await;
+    let site = Site::start("reject:*", "none", |setup| setup).await;
     let id = site.sent_until(held(email_to(ADA)), Status::FailedNotRetryable).await;
     site.a_minute_later("none").await;
     site.post_about_first_attempt(&id, bounce(&id, "first", BounceReason::NoSuchAddress).remove(0)).await;
     site.run(&format!("suppressions remove {ADA}")).await;
+    site.app.set_provider_mode("first", ProviderMode::Off).await.unwrap();
     site.app.retry(&id).await;
     site.app.wait_for(&id, Status::SuccessSent).await;
 
     site.assert_is_not_sent_again(&id, EmailResult::Sent, "SENT").await;
     assert!(site.run("list --delivery none").await.contains(&id));
-    site.post_delivery(&id).await;
+    site.post_delivery(&id, "backup").await;
     site.assert_is_not_sent_again(&id, EmailResult::Delivered, "DELIVERED").await;
     site.app.finish().await;
 }
@@ -90,7 +91,7 @@ async fn a_bounce_after_a_500_and_a_delivered_retry_counts_only_if_it_can_be_abo
     let id = site.sent_until(email_to(ADA), Status::RequiredResend).await;
     site.a_minute_later("none").await;
     site.app.run_next_round(&id).await;
-    site.post_delivery(&id).await;
+    site.post_delivery(&id, "first").await;
 
     site.post_about_first_attempt(&id, bounce(&id, "first", BounceReason::Blocked).remove(0)).await;
     site.assert_is_not_sent_again(&id, EmailResult::Delivered, "DELIVERED").await;

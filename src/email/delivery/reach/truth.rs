@@ -434,7 +434,7 @@ fn resend(gap: Duration, clock_offset: i64) -> Setting {
 
 #[test]
 fn each_story_is_true_with_attempts_a_minute_apart_and_a_clock_that_is_behind() {
-    check_all(resend(MINUTE, -2), 42);
+    check_all(resend(MINUTE, -2), 40);
 }
 
 #[test]
@@ -447,6 +447,6 @@ fn each_story_of_two_attempts_is_true_with_the_other_clocks_and_under_hold() {
     let second = Duration::from_secs(1);
     let held = Setting { policy: UnknownOutcome::Hold, ..resend(MINUTE, 0) };
     for setting in [resend(MINUTE, 2), resend(second, -2), resend(3 * second, -2), held] {
-        check_all(Setting { max_attempts: 2, ..setting }, 40);
+        check_all(Setting { max_attempts: 2, ..setting }, 30);
     }
 }

@@ -8,7 +8,7 @@
 //!
 //! So a reader finds the first and the latest attempt or skip of each provider, and the latest verdict of each
 //! recipient. It can tell whether an outcome occurred never, once or more often, but it cannot count attempts.
-//! Bounces are matched with single attempts, so a message with a bounce is read whole.
+//! If a recipient has several bounces, they are counted against the attempts, so that history is read whole.
 //!
 //! `status.sql` reads the end of a history. The rest has a statement of its own, so that a poll of an ordinary message
 //! does not pay for planning it.

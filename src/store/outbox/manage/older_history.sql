@@ -36,7 +36,12 @@ cross join lateral (
         case
             when kind <> 'ATTEMPT'
                 or at >= $6
-                or (select true from delivery_event where message_id = wanted.id and kind = 'BOUNCED' limit 1)
+                or (
+                    select count(*) > count(distinct recipient_index)
+                    from delivery_event
+                    where message_id = wanted.id
+                        and kind = 'BOUNCED'
+                )
                 or class in ('ACCEPTED', 'RECIPIENT_REJECTED', 'MESSAGE_REJECTED')
                 or jsonb_path_query_array(verdicts, '$[*].class') ?| '{ACCEPTED,RECIPIENT_REJECTED,MESSAGE_REJECTED}'
                 then ordinal
