@@ -12,6 +12,7 @@ use super::{
     history::{Account, DAY, Email, Fault, Generator, History, Kind, MINUTE, SECOND},
     promises::{Case, Finding, Report, require, works},
     provider::Call,
+    seeds,
     world::{self, Run, STATEMENT},
 };
 
@@ -113,7 +114,7 @@ fn check(history: &History, seed: u64) -> Report {
 #[ignore = "slow"]
 fn in_generated_histories_codes_are_on_time() {
     let min_assertions = [("a slow provider is avoided", 200), ("a mailing delays a code by 3 s at most", 1_500)];
-    assert_generated(History::generate_with_codes, &min_assertions, check);
+    assert_generated(seeds(20), History::generate_with_codes, &min_assertions, check);
 }
 
 #[test]

@@ -74,8 +74,9 @@ fn providers_that_still_fail_take_no_early_step_while_the_recovered_one_is_probe
 #[ignore = "slow"]
 fn in_generated_histories_a_long_outage_uses_up_no_email() {
     // These take longer than other histories, so there are fewer.
-    let count = seeds().count().div_ceil(8) as u64;
-    let seeds = seeds().start..seeds().start + count;
+    let wanted = seeds(24);
+    let count = (wanted.end - wanted.start).div_ceil(8);
+    let seeds = wanted.start..wanted.start + count;
     let breaches = Vec::from_iter(seeds.filter_map(|seed| check(seed, &Retry::default())));
     assert!(breaches.is_empty(), "{} of {count} histories:\n{}", breaches.len(), breaches.join("\n"));
 }

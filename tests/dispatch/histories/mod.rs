@@ -72,8 +72,9 @@ fn assert_promises(history: &History) -> world::Run {
     run
 }
 
-fn seeds() -> Range<u64> {
-    let Ok(range) = env::var("POSTRIDER_TEST_HISTORIES") else { return 0..20 };
+/// The first `sample_size` seeds, unless the variable asks for others.
+fn seeds(sample_size: u64) -> Range<u64> {
+    let Ok(range) = env::var("POSTRIDER_TEST_HISTORIES") else { return 0..sample_size };
     let (start, end) = range.split_once("..").expect("a range, such as 0..1000");
     start.parse().unwrap()..end.parse().unwrap()
 }
@@ -85,7 +86,7 @@ fn sample<T>(cases: impl IntoIterator<Item = T>, step: usize) -> impl Iterator<I
 
 /// Prints all calls, if only one history is run.
 fn print_if_alone(title: &str, history: &History, run: &world::Run) {
-    if seeds().count() == 1 {
+    if seeds(0).count() == 1 {
         eprintln!("== {title}");
         print_run(history, run);
     }
@@ -128,13 +129,13 @@ fn a_history_runs_the_same_way_each_time() {
 #[test]
 #[ignore = "slow"]
 fn generated_histories_keep_every_promise() {
-    assert_generated(History::generate, MIN_ASSERTIONS, check_promises);
+    assert_generated(seeds(100), History::generate, MIN_ASSERTIONS, check_promises);
 }
 
 #[test]
 #[ignore = "slow"]
 fn generated_histories_in_production_keep_every_promise() {
-    assert_generated(History::generate_in_production, MIN_ASSERTIONS_IN_PRODUCTION, check_promises);
+    assert_generated(seeds(100), History::generate_in_production, MIN_ASSERTIONS_IN_PRODUCTION, check_promises);
 }
 
 fn check_promises(history: &History, seed: u64) -> promises::Report {
@@ -148,30 +149,42 @@ fn check_promises(history: &History, seed: u64) -> promises::Report {
 #[test]
 #[ignore = "slow"]
 fn in_generated_histories_a_backup_makes_no_email_later() {
-    assert_generated(History::generate, &[("a backup makes no email later", 2_000)], comparisons::add_backup);
+    assert_generated(
+        seeds(20),
+        History::generate,
+        &[("a backup makes no email later", 2_000)],
+        comparisons::add_backup,
+    );
 }
 
 #[test]
 #[ignore = "slow"]
 fn in_generated_histories_other_emails_make_no_email_later() {
-    assert_generated(History::generate, &[("other emails make no email later", 1_500)], comparisons::add_emails);
+    assert_generated(
+        seeds(20),
+        History::generate,
+        &[("other emails make no email later", 1_500)],
+        comparisons::add_emails,
+    );
 }
 
 fn assert_generated(
+    seeds: Range<u64>,
     generate: fn(u64) -> History,
     min_assertions: &[(&str, usize)],
     check: impl Fn(&History, u64) -> promises::Report,
 ) {
+    let total = seeds.clone().count();
     let mut broken = Vec::new();
     let mut reached = BTreeMap::<_, usize>::new();
-    for seed in seeds() {
+    for seed in seeds.clone() {
         let promises::Report { breaches, assertions, fingerprint } = check(&generate(seed), seed);
         if let Some(fingerprint) = fingerprint {
             eprintln!("history {seed}: {fingerprint}");
         }
         match breaches.first() {
             Some(breach) if broken.is_empty() => print_shortest(generate(seed), seed, breach, &check),
-            None if seeds().count() == 1 => print_run(&generate(seed), &world::run(&generate(seed), seed)),
+            None if total == 1 => print_run(&generate(seed), &world::run(&generate(seed), seed)),
             _ => {}
         }
         for (promise, count) in assertions {
@@ -180,12 +193,12 @@ fn assert_generated(
         broken.extend(breaches.first().map(|first| format!("seed {seed}, {} breaches: {first}", breaches.len())));
     }
     eprintln!("assertions: {reached:#?}");
-    assert!(broken.is_empty(), "{} of {} histories:\n{}", broken.len(), seeds().count(), broken.join("\n"));
+    assert!(broken.is_empty(), "{} of {} histories:\n{}", broken.len(), total, broken.join("\n"));
     // A few histories, or another choice of them, may lack the rare faults.
-    if seeds().start == 0 {
+    if seeds.start == 0 {
         for &(promise, min) in min_assertions {
             let count = reached.get(promise).copied().unwrap_or(0);
-            assert!(count >= min * seeds().count() / 100, "`{promise}` is hardly reached");
+            assert!(count >= min * total / 100, "`{promise}` is hardly reached");
         }
     }
 }

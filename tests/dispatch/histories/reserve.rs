@@ -10,7 +10,7 @@ use super::{
     history::{Account, DAY, Email, Fault, History, Kind, Limiter, MINUTE, SECOND},
     print_if_alone,
     promises::{Report, require},
-    world,
+    seeds, world,
 };
 
 const LIMIT: usize = 10;
@@ -24,7 +24,7 @@ const OPENED: &str = "an outage gets the whole limit";
 #[ignore = "slow"]
 fn in_generated_histories_the_reserve_is_for_marked_emails_and_outages() {
     let generate = |seed| History::generate_with_small_backups(seed, LIMIT as u64);
-    assert_generated(generate, &[(LEFT, 50), (PASSED, 100), (OPENED, 30)], |history, seed| {
+    assert_generated(seeds(20), generate, &[(LEFT, 50), (PASSED, 100), (OPENED, 30)], |history, seed| {
         // The last email comes after 20 minutes, and the promises are about the first 30.
         let run = world::run_for(history, seed, 10 * MINUTE);
         print_if_alone("with small backups", history, &run);

@@ -14,6 +14,7 @@ use super::{
     assert_generated,
     history::{Action, Generator, HOUR, History, MINUTE, Restore, Review, SECOND},
     promises::{Case, Finding, Report, require},
+    seeds,
     world::{self, Held},
 };
 
@@ -130,5 +131,5 @@ fn a_sample_of_histories_with_a_restore_keeps_every_promise() {
 #[test]
 #[ignore = "slow"]
 fn generated_histories_with_a_restore_keep_every_promise() {
-    assert_generated(generate, MIN_ASSERTIONS, check);
+    assert_generated(seeds(20), generate, MIN_ASSERTIONS, check);
 }

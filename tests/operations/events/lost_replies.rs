@@ -34,7 +34,9 @@ async fn doubled(fault: Fault, change: fn(Setup) -> Setup) -> Doubled {
     let backup = HttpServer::start(HttpOptions::default()).await.unwrap();
     first.set_fault(fault).unwrap();
     let database = Database::new().await;
-    let setup = change(Setup::new().http("first", &first.url()).http("backup", &backup.url()));
+    let setup = Setup::new().http("first", &first.url()).http("backup", &backup.url());
+    // A provider that recognizes a retry would be asked again for 45 seconds.
+    let setup = change(setup.set("providers.first.idempotency", "0s"));
     let service = Process::start(&database, &setup).await;
     let id = service.send(email_to(ADA)).await;
     assert_eq!(service.wait_for(&id, Status::SuccessSent).await.recipients[0].provider, "backup");
