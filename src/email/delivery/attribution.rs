@@ -105,7 +105,7 @@ pub(super) fn attempts_for(report: &RecordedEvent, attempts: &[StoredAttempt<'_>
         .unwrap_or_default();
 
     let fits_stamp = |index: &usize| attempts[*index].had_begun_at_stamp_of(report);
-    if indexes.iter().any(fits_stamp) {
+    if indexes.len() > 1 && indexes.iter().any(fits_stamp) {
         indexes.retain(fits_stamp);
     }
     indexes

@@ -9,7 +9,7 @@
 //! - **An operator is believed,** who confirms an email after a server error has bounced, while a later attempt at that
 //!   provider is in doubt.
 
-use std::time::Duration;
+use std::{sync::LazyLock, time::Duration};
 
 use time::{OffsetDateTime, macros::datetime};
 
@@ -26,6 +26,9 @@ const ADA: RecipientIndex = RecipientIndex(0);
 const START: OffsetDateTime = datetime!(2026-01-01 0:00 UTC);
 const STEP: Duration = Duration::from_millis(100);
 const MINUTE: Duration = Duration::from_mins(1);
+
+static POLICY: LazyLock<RetryPolicy> =
+    LazyLock::new(|| RetryPolicy { max_rounds: Some(3), ..RetryPolicy::from(&postrider_config::Retry::default()) });
 
 #[derive(Clone, Copy, Debug)]
 struct Setting {
@@ -280,8 +283,7 @@ impl World {
             skipped: Vec::new(),
         };
         let round = Round { attempts: vec![attempt], ..Round::default() };
-        let policy = RetryPolicy { max_rounds: Some(3), ..RetryPolicy::from(&postrider_config::Retry::default()) };
-        let next = next(&state, &[ADA], &round, &policy, self.now, 0.5);
+        let next = next(&state, &[ADA], &round, &POLICY, self.now, 0.5);
         let lease = Lease { id: MessageId::new_at(START), token: 0 };
         let settlement = Settlement::new(lease, state.rounds + 1, round, next);
         // If an early report has settled an earlier attempt, this is a late outcome.
