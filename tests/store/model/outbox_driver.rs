@@ -209,10 +209,14 @@ impl OutboxDriver<'_> {
                 }
             }
             Operation::Release => Response::Released(outbox.release(&[lease]).await? == 1),
-            Operation::Renew => match outbox.renew(&[lease], STEP * u32::from(LEASE)).await?[..] {
-                [(_, LeaseStatus::Held { cancel_requested })] => Response::Renewed(Some(cancel_requested)),
-                [(_, LeaseStatus::Lost)] => Response::Renewed(None),
-                ref other => panic!("{other:?}"),
+            // A renewal skips a row that a concurrent action has locked. The next one follows that action.
+            Operation::Renew => loop {
+                match outbox.renew(&[lease], STEP * u32::from(LEASE)).await?[..] {
+                    [(_, LeaseStatus::Held { cancel_requested })] => break Response::Renewed(Some(cancel_requested)),
+                    [(_, LeaseStatus::Lost)] => break Response::Renewed(None),
+                    [(_, LeaseStatus::Locked { .. })] => {}
+                    ref other => panic!("{other:?}"),
+                }
             },
             // Operations that do not use the outbox.
             Operation::Skip
