@@ -148,10 +148,15 @@ async fn a_database_without_free_connections_is_not_reported_as_unreachable() {
     let (process, web) = start(&url, &["api", "dispatch", "maintain"]).await;
 
     execute(&mut admin, "alter role app connection limit 0").await;
-    execute(&mut admin, "select pg_terminate_backend(pid) from pg_stat_activity where usename = 'app'").await;
     let words = "the database has no free connections";
     let told = (503, format!("not ready\n- {words}\n"));
-    until("it says why it is not ready", || async { web.get("/readyz").await == told }).await;
+    // A session that was starting has passed the limit, but is not listed yet. So the sessions are ended each time.
+    until("it says why it is not ready", || async {
+        let mut admin = PgConnection::connect(&postgres.url("postgres")).await.expect("it takes connections");
+        execute(&mut admin, "select pg_terminate_backend(pid) from pg_stat_activity where usename = 'app'").await;
+        web.get("/readyz").await == told
+    })
+    .await;
     process.wrote(words).await;
 
     execute(&mut admin, "alter role app connection limit -1").await;
