@@ -1444,6 +1444,15 @@ WITH (fillfactor='50', vacuum_truncate='false');
 
 COMMENT ON TABLE postrider.client_quota IS 'How much of its daily quota the processes have reserved for each client.';
 
+CREATE TABLE postrider.console_preview (
+    cookie_hash bytea NOT NULL,
+    form_hash bytea NOT NULL,
+    created_at timestamp with time zone DEFAULT now() NOT NULL,
+    messages uuid[] NOT NULL
+);
+
+COMMENT ON TABLE postrider.console_preview IS 'The messages that the latest confirmation pages of a session have counted.';
+
 CREATE TABLE postrider.console_session (
     cookie_hash bytea NOT NULL,
     used_at timestamp with time zone DEFAULT now() NOT NULL,
@@ -1636,7 +1645,7 @@ COMMENT ON COLUMN postrider.event.last_provider_message_id IS 'In a final event 
 
 COMMENT ON COLUMN postrider.event.skipped IS 'The providers skipped in this round since the previous attempt, each with its reason.';
 
-COMMENT ON COLUMN postrider.event.cancel_cause IS 'For a cancellation: WITHDRAWN before anybody could get it, CLOSED after a failure or when somebody may have it, REPLACED by a copy, or AUTOMATIC_COPY if only that was canceled. Null before 0.18.0.';
+COMMENT ON COLUMN postrider.event.cancel_cause IS 'What a cancellation meant: WITHDRAWN before anybody could get the email, CLOSED after a failure or in doubt, REPLACED by a copy, or ended by its APPLICATION. With AUTOMATIC_COPY or APPLICATION_TOO_LATE, it kept its status. Null before 0.18.0.';
 
 CREATE TABLE postrider.failing_alert_channel (
     channel text NOT NULL,
@@ -2235,6 +2244,9 @@ ALTER TABLE ONLY postrider.client_credential
 ALTER TABLE ONLY postrider.client_quota
     ADD CONSTRAINT client_quota_pkey PRIMARY KEY (client);
 
+ALTER TABLE ONLY postrider.console_preview
+    ADD CONSTRAINT console_preview_pkey PRIMARY KEY (cookie_hash, form_hash);
+
 ALTER TABLE ONLY postrider.console_session
     ADD CONSTRAINT console_session_pkey PRIMARY KEY (cookie_hash);
 
@@ -2445,3 +2457,6 @@ CREATE TRIGGER stage_failed AFTER UPDATE OF status ON postrider.pending FOR EACH
 CREATE TRIGGER stage_finished AFTER DELETE ON postrider.pending REFERENCING OLD TABLE AS finished FOR EACH STATEMENT EXECUTE FUNCTION postrider.stage_finished();
 
 CREATE TRIGGER stage_refused AFTER INSERT ON postrider.pending FOR EACH ROW WHEN ((new.failed_at IS NOT NULL)) EXECUTE FUNCTION postrider.stage_failed();
+
+ALTER TABLE ONLY postrider.console_preview
+    ADD CONSTRAINT console_preview_cookie_hash_fkey FOREIGN KEY (cookie_hash) REFERENCES postrider.console_session(cookie_hash) ON DELETE CASCADE;

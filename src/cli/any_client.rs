@@ -4,10 +4,7 @@
 use postrider_proto::v1::{DeliveryEventKind, GetMessageRequest, GetStatusResponse, RecipientState, RecipientStatus};
 use tonic::{Code, Status};
 
-use super::{
-    CommandError,
-    connection::{ConnectionOptions, OperatorClient},
-};
+use super::connection::{ConnectionOptions, OperatorClient};
 
 /// Whether a call failed with PERMISSION_DENIED. A key that `EmailService` denies may still be allowed to call
 /// `OperatorService`.
@@ -22,11 +19,11 @@ pub(super) async fn status(
     client: &mut OperatorClient,
     id: &str,
     refusal: &Status,
-) -> Result<GetStatusResponse, CommandError> {
+) -> Result<GetStatusResponse, Status> {
     let request = GetMessageRequest { message_id: id.to_owned(), status_only: true };
     match client.get_message(service.request(request)).await {
         Ok(message) => Ok(message.into_inner().status.unwrap_or_default()),
-        Err(status) => Err(CommandError::from_status(if is_permission_denied(&status) { refusal } else { &status })),
+        Err(status) => Err(if is_permission_denied(&status) { refusal.clone() } else { status }),
     }
 }
 

@@ -3,11 +3,8 @@
 use std::{collections::BTreeSet, slice};
 
 use clap::{Args, builder::NonEmptyStringValueParser};
-use postrider_monitoring::wording::SubjectCounts;
 use postrider_primitives::plural::counted;
-use postrider_proto::v1::{
-    self, CancelEmailRequest, CancelEmailResponse, CancelMessagesRequest, GetMessageRequest, GetStatusRequest,
-};
+use postrider_proto::v1::{self, CancelEmailRequest, CancelEmailResponse, CancelMessagesRequest, GetStatusRequest};
 use serde_json::json;
 use tonic::{Code, Response, Status};
 
@@ -15,9 +12,9 @@ use super::{
     CommandError, ExitStatus, any_client,
     confirmation::Confirmation,
     connection::{ConnectionOptions, EmailClient, OperatorClient},
-    filter::{FilterArgs, note_uncompared, subject_counts_table},
+    filter::{FilterArgs, note_uncompared},
     output::{self, Format},
-    selection::{BATCH_SIZE, Changed, Selected, SelectedMessages, id_selection},
+    selection::{BATCH_SIZE, Changed, Selected, SelectedMessages, ShownMessages, id_selection},
     status::{get_status_by_key, key_error},
     status_output,
     values::status_name,
@@ -41,20 +38,25 @@ pub(super) struct BulkOptions {
 
 impl BulkOptions {
     /// Passes each batch of the selected messages to `call`, with whether it is a dry run, and returns the total of its
-    /// counts. `describe` is as for [`run_batches`]. In a dry run for people, shows the subjects of the messages that a
-    /// filter would change, on standard error.
+    /// counts. On a terminal, it first shows what `dry_run` finds, and asks. In a dry run for people, it shows the
+    /// messages that a filter would change, on standard error.
     pub(super) async fn apply(
         &self,
         mut selected: SelectedMessages,
         client: &mut OperatorClient,
-        describe: fn(u64) -> String,
+        Wording { verb, describe }: Wording,
+        dry_run: impl AsyncFn(&mut OperatorClient, v1::MessageSelection) -> Result<Changed, CommandError>,
         mut call: impl AsyncFnMut(&mut OperatorClient, v1::MessageSelection, bool) -> Result<Changed, CommandError>,
     ) -> Result<u64, CommandError> {
-        let mut subjects = SubjectCounts::default();
+        let mut preview = None;
+        if self.needs_confirmation() {
+            preview = selected.confirm(verb, &self.service, client, &dry_run).await?;
+        }
+        let mut shown = ShownMessages::default();
         let batches = run_batches(self.dry_run, describe, async || {
             let Some(batch) = selected.next_batch(&self.service, client).await? else { return Ok(None) };
             let changed = call(client, Selected::selection(&batch), self.dry_run).await?;
-            changed.add_subjects(batch, &mut subjects);
+            changed.add_to(batch, &mut shown);
             Ok(Some(changed.count))
         });
         let count = batches.await?;
@@ -62,15 +64,26 @@ impl BulkOptions {
             call(client, Selected::selection(batch), true).await?;
         }
         if self.dry_run && !self.format.is_json() {
-            output::prompt(&subject_counts_table("MESSAGES", &subjects))?;
+            output::prompt(&shown.tables())?;
         }
         note_uncompared(selected.uncompared_subjects)?;
+        if let Some(preview) = preview {
+            preview.note_left_out(&self.service, client, &dry_run).await?;
+        }
         Ok(count)
     }
 
     pub(super) fn needs_confirmation(&self) -> bool {
         !self.dry_run && self.confirmation.is_needed()
     }
+}
+
+/// The words of an action.
+pub(super) struct Wording {
+    /// It starts the question, as in "Cancel 3 messages?".
+    pub verb: &'static str,
+    /// As for [`run_batches`].
+    pub describe: fn(u64) -> String,
 }
 
 /// Cancel messages.
@@ -83,17 +96,19 @@ impl BulkOptions {
 Examples:
   postrider cancel 01a231ab-bfb8-7e39-84bf-7aabb408eade
   postrider cancel --idempotency-key invoice-4711
-  postrider cancel --subject 'Payment reminder' --dry-run
+  postrider cancel --subject 'Payment reminder' --scheduled excluded --dry-run
   postrider cancel --tag newsletter")]
 pub(super) struct Cancel {
     /// Message IDs, as printed by `send`.
     #[arg(value_name = "MESSAGE_ID")]
     message_ids: Vec<String>,
     /// The idempotency key of the message, in place of its ID.
+    ///
+    /// This cancels it as its application does: that is final, and ends its copies too.
     #[arg(long, value_name = "KEY", value_parser = NonEmptyStringValueParser::new())]
     #[arg(conflicts_with_all = ["message_ids", "all"])]
     idempotency_key: Option<String>,
-    /// Every message that is not finished.
+    /// Every message that is not finished. If some are scheduled, add --scheduled.
     #[arg(long)]
     all: bool,
     #[command(flatten)]
@@ -125,9 +140,12 @@ impl Cancel {
         }
         let mut operator = service.connect_as_operator().await?;
         let request = service.request(CancelEmailRequest { idempotency_key: key.to_owned(), ..Default::default() });
-        let response = client.cancel_email(request).await.map_err(|status| key_error(&status))?.into_inner();
+        let mut response = client.cancel_email(request).await.map_err(|status| key_error(&status))?.into_inner();
         let id = response.message_id.clone();
-        let response = self.end_as_operator(&id, Ok(response), &mut operator).await?;
+        // Only an operator ends a message that may have been sent.
+        if response.status() == v1::Status::FailedOutcomeUnknown {
+            response = self.cancel_one(&id, &mut client, &mut operator).await?;
+        }
         self.report(&id, &response, &mut client, &mut operator).await
     }
 
@@ -153,51 +171,33 @@ impl Cancel {
         first_failure.map_or(Ok(worst), Err)
     }
 
-    /// Cancels one message as its client. If that is refused, or leaves the message to an operator, tries it as an
-    /// operator, who may cancel the messages of every client.
+    /// Cancels one message as an operator, or else as its application. That order keeps an operator whose key also sends
+    /// from making a final cancellation, which would end the email's copies too.
     async fn cancel_one(
         &self,
         id: &str,
         client: &mut EmailClient,
         operator: &mut OperatorClient,
     ) -> Result<CancelEmailResponse, Status> {
-        let request =
-            self.options.service.request(CancelEmailRequest { message_id: id.to_owned(), ..Default::default() });
-        let as_client = client.cancel_email(request).await.map(Response::into_inner);
-        self.end_as_operator(id, as_client, operator).await
-    }
-
-    async fn end_as_operator(
-        &self,
-        id: &str,
-        as_client: Result<CancelEmailResponse, Status>,
-        operator: &mut OperatorClient,
-    ) -> Result<CancelEmailResponse, Status> {
-        let needs_operator = match &as_client {
-            // A sent email that is pending may await its automatic copy.
-            Ok(response) => {
-                response.status() == v1::Status::FailedOutcomeUnknown
-                    || (response.status() == v1::Status::SuccessSent && response.result() == v1::EmailResult::Pending)
+        match self.cancel_as_operator(id, client, operator).await {
+            Err(refusal) if refusal.code() == Code::PermissionDenied => {
+                let request = CancelEmailRequest { message_id: id.to_owned(), ..Default::default() };
+                client.cancel_email(self.options.service.request(request)).await.map(Response::into_inner)
             }
-            Err(refusal) => matches!(refusal.code(), Code::NotFound | Code::PermissionDenied),
-        };
-        if !needs_operator {
-            return as_client;
-        }
-        match self.cancel_as_operator(id, operator).await {
-            Err(status) if status.code() == Code::PermissionDenied => as_client,
             answer => answer,
         }
     }
 
-    async fn cancel_as_operator(&self, id: &str, operator: &mut OperatorClient) -> Result<CancelEmailResponse, Status> {
+    async fn cancel_as_operator(
+        &self,
+        id: &str,
+        client: &mut EmailClient,
+        operator: &mut OperatorClient,
+    ) -> Result<CancelEmailResponse, Status> {
         let request = CancelMessagesRequest { selection: Some(id_selection(vec![id.to_owned()])), dry_run: false };
         let count = operator.cancel_messages(self.options.service.request(request)).await?.into_inner().count;
         // `CancelMessages` returns only a count, so read the message's status separately.
-        let request =
-            self.options.service.request(GetMessageRequest { message_id: id.to_owned(), ..Default::default() });
-        let message = operator.get_message(request).await?.into_inner();
-        let message = message.status.unwrap_or_default();
+        let message = Box::pin(self.read_status(id, client, operator)).await?;
         let was_sent = message.recipients.iter().all(|one| one.state() == v1::RecipientState::Accepted);
         if count > 0 && was_sent && !message.recipients.is_empty() {
             output::print_note(&format!("{id}: its automatic copy was canceled")).ok();
@@ -251,13 +251,22 @@ impl Cancel {
         client: &mut EmailClient,
         operator: &mut OperatorClient,
     ) -> Option<v1::GetStatusResponse> {
+        self.read_status(id, client, operator).await.ok()
+    }
+
+    async fn read_status(
+        &self,
+        id: &str,
+        client: &mut EmailClient,
+        operator: &mut OperatorClient,
+    ) -> Result<v1::GetStatusResponse, Status> {
         let service = &self.options.service;
         match client
             .get_status(service.request(GetStatusRequest { message_id: id.to_owned(), ..Default::default() }))
             .await
         {
-            Ok(response) => Some(response.into_inner()),
-            Err(refusal) => any_client::status(service, operator, id, &refusal).await.ok(),
+            Ok(response) => Ok(response.into_inner()),
+            Err(refusal) => any_client::status(service, operator, id, &refusal).await,
         }
     }
 
@@ -291,7 +300,7 @@ impl Cancel {
     ) -> Result<(), CommandError> {
         let Some(filter) = selected.filter() else { return Ok(()) };
         let untried = v1::Status::NotYetSent.into();
-        if filter.accepted_before.is_some() && (filter.statuses.is_empty() || filter.statuses.contains(&untried)) {
+        if filter.scheduled == 0 && (filter.statuses.is_empty() || filter.statuses.contains(&untried)) {
             let filter = v1::MessageFilter { statuses: vec![untried], ..v1::MessageFilter::clone(filter) };
             let selection = v1::MessageSelection { selection: Some(v1::message_selection::Selection::Filter(filter)) };
             let request = CancelMessagesRequest { selection: Some(selection), dry_run: true };
@@ -303,15 +312,12 @@ impl Cancel {
     async fn cancel_all(&self, mut selected: SelectedMessages) -> Result<ExitStatus, CommandError> {
         let mut client = self.options.filter.connect(&self.options.service).await?;
         self.check_scheduled(&mut selected, &mut client).await?;
-        let mut selected = selected.preceded_by_awaiting_copies(&self.options.filter.read()?);
-        if self.options.needs_confirmation() {
-            let count = async |client: &mut OperatorClient, selection| {
-                let request = CancelMessagesRequest { selection: Some(selection), dry_run: true };
-                let answer = client.cancel_messages(self.options.service.request(request)).await?.into_inner();
-                Ok(Changed { count: answer.count, ids: answer.message_ids })
-            };
-            selected = selected.confirm("Cancel", &self.options.service, &mut client, count).await?;
-        }
+        let selected = selected.preceded_by_awaiting_copies(&self.options.filter.read()?);
+        let dry_run = async |client: &mut OperatorClient, selection| {
+            let request = CancelMessagesRequest { selection: Some(selection), dry_run: true };
+            let answer = client.cancel_messages(self.options.service.request(request)).await?.into_inner();
+            Ok(Changed { count: answer.count, ids: answer.message_ids })
+        };
         let mut may_have_been_sent = 0;
         let cancel = async |client: &mut OperatorClient, selection, dry_run| {
             let request = CancelMessagesRequest { selection: Some(selection), dry_run };
@@ -319,7 +325,8 @@ impl Cancel {
             may_have_been_sent += answer.may_have_been_sent;
             Ok(Changed { count: answer.count, ids: answer.message_ids })
         };
-        let count = self.options.apply(selected, &mut client, canceled_text, cancel).await?;
+        let wording = Wording { verb: "Cancel", describe: canceled_text };
+        let count = self.options.apply(selected, &mut client, wording, dry_run, cancel).await?;
 
         let summary = if self.options.dry_run { format!("{count} would be canceled") } else { canceled_text(count) };
         let remark = if may_have_been_sent == 0 {

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::{
     CommandError, ExitStatus,
-    bulk::BulkOptions,
+    bulk::{BulkOptions, Wording},
     connection::OperatorClient,
     output,
     retry::skipped_json,
@@ -41,15 +41,12 @@ pub(super) struct Confirm {
 impl Confirm {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let BulkOptions { service, dry_run, format, .. } = &self.options;
-        let mut selected = SelectedMessages::read(&self.options, &self.message_ids, self.all, is_confirmed_by_filter)?;
+        let selected = SelectedMessages::read(&self.options, &self.message_ids, self.all, is_confirmed_by_filter)?;
         let mut client = self.options.filter.connect(service).await?;
-        if self.options.needs_confirmation() {
-            let count = async |client: &mut OperatorClient, selection| {
-                let answer = self.call(client, selection, true).await?;
-                Ok(Changed { count: answer.count, ids: answer.message_ids })
-            };
-            selected = selected.confirm("Confirm", service, &mut client, count).await?;
-        }
+        let preview = async |client: &mut OperatorClient, selection| {
+            let answer = self.call(client, selection, true).await?;
+            Ok(Changed { count: answer.count, ids: answer.message_ids })
+        };
         let mut skipped = Vec::new();
         let confirm = async |client: &mut OperatorClient, selection, dry_run| {
             let answer = self.call(client, selection, dry_run).await?;
@@ -57,7 +54,8 @@ impl Confirm {
             skipped.extend(answer.skipped.into_iter().filter(|_| !self.message_ids.is_empty()));
             Ok(Changed { count: answer.count, ids: answer.message_ids })
         };
-        let count = self.options.apply(selected, &mut client, |count| format!("{count} confirmed"), confirm).await?;
+        let wording = Wording { verb: "Confirm", describe: |count| format!("{count} confirmed") };
+        let count = self.options.apply(selected, &mut client, wording, preview, confirm).await?;
         let result = if *dry_run { "would be confirmed" } else { "confirmed" };
         let mut json = json!({ "count": count, "dry_run": dry_run });
         if !skipped.is_empty() {

@@ -179,7 +179,7 @@ impl Erase {
         let selection = match target {
             Target::Person(_) => "--recipient ADDRESS",
             Target::Ids(_) => "ID",
-            Target::Matching(_) => "with the same filters",
+            Target::Matching(_) => "with the same filters and --scheduled included",
         };
         output::print_note(&format!("{skipped} (postrider cancel {selection}) or wait, then erase again"))?;
         Ok(if dry_run { ExitStatus::Done } else { ExitStatus::Waiting })

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::{
     CommandError, ExitStatus,
-    bulk::BulkOptions,
+    bulk::{BulkOptions, Wording},
     connection::OperatorClient,
     output,
     selection::{Changed, SelectedMessages},
@@ -47,13 +47,10 @@ impl Release {
             filter.held = true;
         }
         let mut client = self.options.filter.connect(service).await?;
-        if self.options.needs_confirmation() {
-            let count = async |client: &mut OperatorClient, selection| {
-                let answer = self.call(client, selection, true).await?;
-                Ok(Changed { count: answer.count.unsigned_abs(), ids: answer.message_ids })
-            };
-            selected = selected.confirm("Release", service, &mut client, count).await?;
-        }
+        let preview = async |client: &mut OperatorClient, selection| {
+            let answer = self.call(client, selection, true).await?;
+            Ok(Changed { count: answer.count.unsigned_abs(), ids: answer.message_ids })
+        };
         let mut still_held = 0;
         let mut too_old = 0;
         let release = async |client: &mut OperatorClient, selection, dry_run| {
@@ -62,7 +59,8 @@ impl Release {
             too_old += answer.too_old;
             Ok(Changed { count: answer.count.unsigned_abs(), ids: answer.message_ids })
         };
-        let count = self.options.apply(selected, &mut client, |count| format!("{count} released"), release).await?;
+        let wording = Wording { verb: "Release", describe: |count| format!("{count} released") };
+        let count = self.options.apply(selected, &mut client, wording, preview, release).await?;
         self.print(count, still_held, too_old)?;
         Ok(ExitStatus::Done)
     }

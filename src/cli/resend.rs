@@ -126,9 +126,9 @@ impl Resend {
             dry_run: self.dry_run,
             not_through: self.not_through.clone().unwrap_or_default(),
         };
-        if !self.dry_run && self.to.is_none() && self.confirmation.is_needed() {
+        if !self.dry_run && self.confirmation.is_needed() {
             let plan = self.call(&mut client, &ResendMessageRequest { dry_run: true, ..request.clone() }).await?;
-            self.ask_if_partly_reached(&plan)?;
+            self.ask_if_in_doubt(&plan)?;
         }
         let answer = self.call(&mut client, &request).await?;
         self.format.print_line(&self.json(&answer), &self.text(id, &answer))?;
@@ -168,16 +168,23 @@ impl Resend {
         }
     }
 
-    /// Asks for confirmation if the first message reached some recipients but not others. A recipient was not reached
-    /// if no provider accepted it or it bounced. `plan` is the response to a dry run. The user may not realize that the
-    /// recipients who were reached get the copy too.
-    fn ask_if_partly_reached(&self, plan: &ResendMessageResponse) -> Result<(), CommandError> {
-        let (missed, all) = (plan.not_reached.len(), plan.recipients.len());
-        if missed == 0 || missed == all || plan.deduplicated || self.is_suppressed(plan) {
+    /// Asks for confirmation if the dry run has a warning, or if the first message reached some recipients but not
+    /// others. The user may not realize that the recipients who were reached get the copy too.
+    fn ask_if_in_doubt(&self, plan: &ResendMessageResponse) -> Result<(), CommandError> {
+        if plan.deduplicated || self.is_suppressed(plan) {
             return Ok(());
         }
-        let details = format!("Not reached: {}\n--to ADDRESS sends to one alone.\n", plan.not_reached.join(", "));
-        confirmation::ask(&self.service, &details, &format!("Send it again to all {all} recipients?"))
+        let warnings: String = plan.warnings.iter().map(|warning| format!("Note: {warning}.\n")).collect();
+        let (missed, all) = (plan.not_reached.len(), plan.recipients.len());
+        if self.to.is_none() && (1..all).contains(&missed) {
+            let missed = format!("Not reached: {}\n--to ADDRESS sends to one alone.\n", plan.not_reached.join(", "));
+            return confirmation::ask(
+                &self.service,
+                &(warnings + &missed),
+                &format!("Send it again to all {all} recipients?"),
+            );
+        }
+        if warnings.is_empty() { Ok(()) } else { confirmation::ask(&self.service, &warnings, "Send it again?") }
     }
 
     /// Whether the dry run found a suppression that would block the copy.

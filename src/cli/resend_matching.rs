@@ -1,7 +1,7 @@
 //! `postrider resend` with filters: counts the matching messages, asks for confirmation, and sends the copies a page at
 //! a time.
 
-use std::time::SystemTime;
+use std::collections::VecDeque;
 
 use postrider_monitoring::wording::SubjectCounts;
 use postrider_operations::operator::MAX_LISTED_RECIPIENTS;
@@ -18,6 +18,7 @@ use super::{
     connection::{ConnectionOptions, OperatorClient},
     filter::subject_counts_table,
     output::{self, Format},
+    selection::{BATCH_SIZE, Changed, note_left_out},
     values::{enum_name, or_null},
 };
 
@@ -30,54 +31,61 @@ pub(super) struct ResendMatching<'a> {
 }
 
 impl ResendMatching<'_> {
-    pub(super) async fn run(mut self, mut client: OperatorClient) -> Result<ExitStatus, CommandError> {
+    pub(super) async fn run(self, mut client: OperatorClient) -> Result<ExitStatus, CommandError> {
         if self.needs_confirmation {
-            // Exclude messages that arrive while the prompt waits, since they were not counted.
-            self.request.filter.get_or_insert_default().accepted_before.get_or_insert(SystemTime::now().into());
-            let dry_run = ResendMessagesRequest { dry_run: true, ..self.request.clone() };
-            let plan = self.call_all_pages(&mut client, dry_run).await?;
-            if plan.count == 0 {
-                return self.print(&plan);
-            }
-            let subjects = copied_subjects(&plan);
-            let warnings: String = plan.warnings.iter().map(|warning| format!("Note: {warning}.\n")).collect();
-            let question = format!("Send {} again?", counted(plan.count, "message", "messages"));
-            confirmation::ask(
-                self.service,
-                &(subjects + &resent_lines(&plan) + &skipped_lines(&plan) + &warnings),
-                &question,
-            )?;
-            self.request.max_count = plan.count;
+            return self.preview_and_send(&mut client).await;
         }
-        let totals = self.call_all_pages(&mut client, self.request.clone()).await?;
+        let totals = self.call_all_pages(&mut client, [self.request.clone()]).await?;
         if self.request.dry_run && !self.format.is_json() {
             output::prompt(&copied_subjects(&totals))?;
         }
         self.print(&totals)
     }
 
-    /// Calls `ResendMessages` page by page, and returns the totals. `max_count` limits all pages together.
+    async fn preview_and_send(&self, client: &mut OperatorClient) -> Result<ExitStatus, CommandError> {
+        let dry_run = ResendMessagesRequest { dry_run: true, ..self.request.clone() };
+        let plan = self.call_all_pages(client, [dry_run.clone()]).await?;
+        if plan.count == 0 {
+            return self.print(&plan);
+        }
+        let previewed = Changed { count: plan.count, ids: plan.message_ids.clone() }.checked()?.ids;
+        let warnings: String = plan.warnings.iter().map(|warning| format!("Note: {warning}.\n")).collect();
+        let details = copied_subjects(&plan) + &resent_lines(&plan) + &skipped_lines(&plan) + &warnings;
+        let question = format!("Send {} again?", counted(plan.count, "message", "messages"));
+        confirmation::ask(self.service, &details, &question)?;
+
+        let batch = |ids: &[String]| ResendMessagesRequest { message_ids: ids.to_vec(), ..self.request.clone() };
+        let totals = self.call_all_pages(client, previewed.chunks(BATCH_SIZE).map(batch)).await?;
+        let exit_status = self.print(&totals)?;
+        let again = ResendMessagesRequest { omit_resent_recipients: true, omit_skipped_recipients: true, ..dry_run };
+        if let skipped @ 1.. = plan.count.saturating_sub(totals.count) {
+            output::print_note(&format!(
+                "{} changed meanwhile, and got no copy",
+                counted(skipped, "message has", "messages have")
+            ))?;
+        }
+        note_left_out(&previewed, self.call_all_pages(client, [again]).await.map(|matching| matching.message_ids))?;
+        Ok(exit_status)
+    }
+
+    /// Calls `ResendMessages` page by page for each request, and returns the totals.
     async fn call_all_pages(
         &self,
         client: &mut OperatorClient,
-        request: ResendMessagesRequest,
+        requests: impl IntoIterator<Item = ResendMessagesRequest>,
     ) -> Result<ResendMessagesResponse, CommandError> {
+        let mut requests = VecDeque::from_iter(requests);
+        let is_dry_run = requests.iter().all(|request| request.dry_run);
         let mut totals = ResendMessagesResponse::default();
-        let mut next_page = Some(String::new());
-        let batches = run_batches(request.dry_run, sent_again_text, async || {
-            let max_count = request.max_count.saturating_sub(totals.count);
-            let is_at_max = request.max_count > 0 && max_count == 0;
-            let Some(page_token) = next_page.take().filter(|_| !is_at_max) else { return Ok(None) };
-            let request = ResendMessagesRequest {
-                max_count,
-                page_token,
-                omit_resent_recipients: totals.resent_recipients.len() == MAX_LISTED_RECIPIENTS,
-                omit_skipped_recipients: totals.skipped_recipients.len() == MAX_LISTED_RECIPIENTS,
-                ..request.clone()
-            };
-            let page = client.resend_messages(self.service.request(request)).await?.into_inner();
+        let batches = run_batches(is_dry_run, sent_again_text, async || {
+            let Some(mut request) = requests.pop_front() else { return Ok(None) };
+            request.omit_resent_recipients |= totals.resent_recipients.len() == MAX_LISTED_RECIPIENTS;
+            request.omit_skipped_recipients |= totals.skipped_recipients.len() == MAX_LISTED_RECIPIENTS;
+            let page = client.resend_messages(self.service.request(request.clone())).await?.into_inner();
             add_page(&mut totals, &page);
-            next_page = Some(page.next_page_token).filter(|token| !token.is_empty());
+            if !page.next_page_token.is_empty() {
+                requests.push_front(ResendMessagesRequest { page_token: page.next_page_token, ..request });
+            }
             Ok(Some(page.count))
         });
         batches.await?;
@@ -128,6 +136,7 @@ fn add_page(totals: &mut ResendMessagesResponse, page: &ResendMessagesResponse) 
     totals.expired += page.expired;
     totals.sensitive += page.sensitive;
     totals.other_skipped += page.other_skipped;
+    totals.message_ids.extend_from_slice(&page.message_ids);
     totals.subjects.extend_from_slice(&page.subjects);
     totals.resent_recipients.extend_from_slice(&page.resent_recipients);
     totals.resent_recipients.truncate(MAX_LISTED_RECIPIENTS);

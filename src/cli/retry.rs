@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::{
     CommandError, ExitStatus,
-    bulk::BulkOptions,
+    bulk::{BulkOptions, Wording},
     connection::OperatorClient,
     output,
     selection::{Changed, SelectedMessages},
@@ -43,16 +43,12 @@ pub(super) struct Retry {
 
 impl Retry {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
-        let mut selected =
-            SelectedMessages::read(&self.options, &self.message_ids, self.all, delivery::Status::is_failed)?;
+        let selected = SelectedMessages::read(&self.options, &self.message_ids, self.all, delivery::Status::is_failed)?;
         let mut client = self.options.filter.connect(&self.options.service).await?;
-        if self.options.needs_confirmation() {
-            let count = async |client: &mut OperatorClient, selection| {
-                let answer = self.call(client, selection, true).await?;
-                Ok(Changed { count: answer.count, ids: answer.message_ids })
-            };
-            selected = selected.confirm("Retry", &self.options.service, &mut client, count).await?;
-        }
+        let preview = async |client: &mut OperatorClient, selection| {
+            let answer = self.call(client, selection, true).await?;
+            Ok(Changed { count: answer.count, ids: answer.message_ids })
+        };
         let mut skipped: Vec<SkippedMessage> = Vec::new();
         let mut may_have_arrived = 0;
         let retry = async |client: &mut OperatorClient, selection, dry_run| {
@@ -61,8 +57,8 @@ impl Retry {
             may_have_arrived += answer.may_have_arrived;
             Ok(Changed { count: answer.count, ids: answer.message_ids })
         };
-        let count =
-            self.options.apply(selected, &mut client, |count| format!("{count} will be retried"), retry).await?;
+        let wording = Wording { verb: "Retry", describe: |count| format!("{count} will be retried") };
+        let count = self.options.apply(selected, &mut client, wording, preview, retry).await?;
         self.print(count, &skipped)?;
         if may_have_arrived > 0 && self.message_ids.is_empty() {
             let messages = counted(may_have_arrived, "message", "messages");

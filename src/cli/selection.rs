@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use postrider_email::delivery::Status;
 use postrider_monitoring::wording::SubjectCounts;
+use postrider_operations::operator::{MAX_LISTED_MESSAGES, left_for_next_time};
 use postrider_primitives::plural::counted;
 use postrider_proto::v1::{
     DecidingMessage, ListMessagesRequest, MessageFilter, MessageIds, MessageSelection, MessageSummary,
@@ -44,6 +45,12 @@ pub(super) struct SelectedMessages {
     pub(super) uncompared_subjects: u64,
 }
 
+/// The messages that a preview has shown, and the lists that it has found them in.
+pub(super) struct Preview {
+    ids: Vec<String>,
+    lists: Vec<List>,
+}
+
 /// The messages that match `filter`, starting at the page `page_token`.
 #[derive(Clone)]
 struct List {
@@ -53,12 +60,13 @@ struct List {
     page_token: String,
 }
 
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(super) struct Selected {
     id: String,
     client: String,
     /// `None` if the command names the message by its ID.
     subject: Option<String>,
+    recipients: Vec<String>,
 }
 
 /// What a call has done to a batch.
@@ -73,8 +81,23 @@ impl Selected {
     fn of_row(row: MessageSummary, eligible: &[i32]) -> Vec<Self> {
         let own = DecidingMessage { message_id: row.message_id, status: row.status };
         let messages = if row.deciding_messages.is_empty() { vec![own] } else { row.deciding_messages };
-        let selected = |id| Self { id, client: row.client.clone(), subject: Some(row.subject.clone()) };
+        let selected = |id| Self {
+            id,
+            client: row.client.clone(),
+            subject: Some(row.subject.clone()),
+            recipients: row.recipients.clone(),
+        };
         messages.into_iter().filter(|one| eligible.contains(&one.status)).map(|one| selected(one.message_id)).collect()
+    }
+
+    /// A table of the messages with their recipients; empty if they are too many, or were named by their IDs.
+    fn table(messages: &[Self]) -> String {
+        let row = |one: &Self| Some([one.id.clone(), one.recipients.join(", "), one.subject.clone()?]);
+        let rows = Vec::from_iter(messages.iter().filter_map(row));
+        if !(1..=MAX_LISTED_MESSAGES).contains(&rows.len()) {
+            return String::new();
+        }
+        format!("\n{}", table(["MESSAGE", "TO", "SUBJECT"], rows))
     }
 
     pub(super) fn selection(batch: &[Self]) -> MessageSelection {
@@ -83,14 +106,70 @@ impl Selected {
 }
 
 impl Changed {
+    /// Fails if a dry run has counted messages without naming them, since the action could then take others.
+    pub(super) fn checked(self) -> Result<Self, CommandError> {
+        if self.count > 0 && self.ids.is_empty() {
+            return Err(CommandError::other("the server is too old for a preview: upgrade it, or add --yes"));
+        }
+        Ok(self)
+    }
+
     /// Splits a batch into the messages that would change, and the others.
     fn split(&self, batch: Vec<Selected>) -> (Vec<Selected>, Vec<Selected>) {
         let ids: HashSet<&String> = self.ids.iter().collect();
         batch.into_iter().partition(|one| ids.contains(&one.id))
     }
 
-    pub(super) fn add_subjects(&self, batch: Vec<Selected>, subjects: &mut SubjectCounts) {
-        subjects.add(self.split(batch).0.into_iter().filter_map(|one| one.subject));
+    /// Adds the messages of a batch that would change.
+    pub(super) fn add_to(&self, batch: Vec<Selected>, shown: &mut ShownMessages) {
+        shown.add(&self.split(batch).0);
+    }
+}
+
+/// What a preview or a dry run shows of its messages.
+#[derive(Default)]
+pub(super) struct ShownMessages {
+    subjects: SubjectCounts,
+    /// One more than are listed, which shows that they are too many.
+    first: Vec<Selected>,
+}
+
+impl ShownMessages {
+    fn add(&mut self, messages: &[Selected]) {
+        self.subjects.add(messages.iter().filter_map(|one| one.subject.clone()));
+        let room = MAX_LISTED_MESSAGES + 1 - self.first.len();
+        self.first.extend(messages.iter().take(room).cloned());
+    }
+
+    pub(super) fn tables(&self) -> String {
+        subject_counts_table("MESSAGES", &self.subjects) + &Selected::table(&self.first)
+    }
+}
+
+impl Preview {
+    /// Says how many messages have come to match since, if any.
+    pub(super) async fn note_left_out(
+        self,
+        service: &ConnectionOptions,
+        client: &mut OperatorClient,
+        dry_run: impl AsyncFn(&mut OperatorClient, MessageSelection) -> Result<Changed, CommandError>,
+    ) -> Result<(), CommandError> {
+        let mut again = SelectedMessages { lists: self.lists, ..SelectedMessages::default() };
+        let matching = again.count(service, client, dry_run).await;
+        note_left_out(&self.ids, matching.map(|all| all.found.into_iter().map(|one| one.id).collect()))
+    }
+}
+
+/// Says how many messages have come to match since a preview. The action is done, so a failure of the second count is no
+/// error.
+pub(super) fn note_left_out(
+    previewed: &[String],
+    matching: Result<Vec<String>, CommandError>,
+) -> Result<(), CommandError> {
+    match matching.map(|matching| left_for_next_time(previewed, &matching)) {
+        Ok(None) => Ok(()),
+        Ok(Some(note)) => output::print_note(&note),
+        Err(error) => output::print_note(&format!("it could not be checked whether more messages match: {error}")),
     }
 }
 
@@ -128,7 +207,7 @@ impl SelectedMessages {
     }
 
     pub(super) fn ids(ids: &[String]) -> Self {
-        let found = ids.iter().map(|id| Selected { id: id.clone(), client: String::new(), subject: None });
+        let found = ids.iter().map(|id| Selected { id: id.clone(), ..Selected::default() });
         Self { found: found.collect(), ..Self::default() }
     }
 
@@ -167,49 +246,58 @@ impl SelectedMessages {
         Ok(subject_counts_table("MATCHING", &counts))
     }
 
-    /// Shows the subjects and clients of the messages that would change, and asks for confirmation. `verb` starts the
-    /// question, as in "Cancel 3 messages?". `dry_run` runs the action. Returns the messages that were shown, so that
-    /// no other is changed. Asks nothing if none would change.
+    /// Shows the messages that would change, and asks for confirmation. `verb` starts the question, as in "Cancel 3
+    /// messages?". `dry_run` runs the action. Afterwards it selects only the messages that were shown. Asks nothing if
+    /// none would change, or if the command names them.
     pub(super) async fn confirm(
-        mut self,
+        &mut self,
         verb: &str,
         service: &ConnectionOptions,
         client: &mut OperatorClient,
         dry_run: impl AsyncFn(&mut OperatorClient, MessageSelection) -> Result<Changed, CommandError>,
-    ) -> Result<Self, CommandError> {
+    ) -> Result<Option<Preview>, CommandError> {
         if self.lists.is_empty() {
-            return Ok(self);
+            return Ok(None);
         }
-        let mut confirmed = Self::default();
-        while let Some(batch) = self.next_batch(service, client).await? {
-            let changed = dry_run(client, Selected::selection(&batch)).await?;
-            if changed.count > 0 && changed.ids.is_empty() {
-                return Err(CommandError::Other(
-                    "the server is too old for a preview: upgrade it, or add --yes".into(),
-                ));
-            }
-            let (changed, skipped) = changed.split(batch);
-            confirmed.found.extend(changed);
-            confirmed.skipped.extend(skipped);
-            output::show_progress(&format!("{} counted …", confirmed.found.len()));
-        }
-        output::clear_progress();
+        let lists = self.lists.clone();
+        let counted_messages = self.count(service, client, dry_run).await?;
         note_uncompared(self.uncompared_subjects)?;
-        if !confirmed.found.is_empty() {
-            let messages = counted(confirmed.found.len() as u64, "message", "messages");
-            confirmation::ask(service, &confirmed.preview(), &format!("{verb} {messages}?"))?;
+        *self = counted_messages;
+        if self.found.is_empty() {
+            return Ok(None);
         }
-        Ok(confirmed)
+        let messages = counted(self.found.len() as u64, "message", "messages");
+        confirmation::ask(service, &self.preview(), &format!("{verb} {messages}?"))?;
+        Ok(Some(Preview { ids: self.found.iter().map(|one| one.id.clone()).collect(), lists }))
     }
 
-    /// Tables of the subjects and the clients of the messages that were found.
+    /// Goes through the lists, and returns the messages that would change and those that would not.
+    async fn count(
+        &mut self,
+        service: &ConnectionOptions,
+        client: &mut OperatorClient,
+        dry_run: impl AsyncFn(&mut OperatorClient, MessageSelection) -> Result<Changed, CommandError>,
+    ) -> Result<Self, CommandError> {
+        let mut all = Self::default();
+        while let Some(batch) = self.next_batch(service, client).await? {
+            let changed = dry_run(client, Selected::selection(&batch)).await?;
+            let (changed, skipped) = changed.checked()?.split(batch);
+            all.found.extend(changed);
+            all.skipped.extend(skipped);
+            output::show_progress(&format!("{} counted …", all.found.len()));
+        }
+        output::clear_progress();
+        Ok(all)
+    }
+
+    /// Tables of the messages that were found, and of their clients.
     fn preview(&self) -> String {
-        let mut subjects = SubjectCounts::default();
-        subjects.add(self.found.iter().filter_map(|one| one.subject.clone()));
+        let mut shown = ShownMessages::default();
+        shown.add(&self.found);
         let mut by_client = BTreeMap::<&str, u64>::new();
         self.found.iter().for_each(|one| *by_client.entry(&one.client).or_default() += 1);
         let rows = by_client.into_iter().map(|(name, count)| [name.to_owned(), count.to_string()]);
-        subject_counts_table("MESSAGES", &subjects) + "\n" + &table(["CLIENT", "MESSAGES"], rows)
+        shown.tables() + "\n" + &table(["CLIENT", "MESSAGES"], rows)
     }
 
     /// The messages for the next call; `None` at the end.

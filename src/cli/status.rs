@@ -102,7 +102,7 @@ async fn get_status(
         Ok(response) => Ok(response.into_inner()),
         // The key may still have an operator scope, which allows reading any client's message.
         Err(refusal) if any_client::is_permission_denied(&refusal) => {
-            any_client::status(service, &mut service.connect_as_operator().await?, id, &refusal).await
+            Ok(any_client::status(service, &mut service.connect_as_operator().await?, id, &refusal).await?)
         }
         Err(status) => Err(CommandError::from_client_status(&status)),
     }

@@ -265,6 +265,8 @@ fn recipient_with_result_json(recipient: &v1::RecipientStatus) -> Value {
     let mut json = recipient_json(recipient);
     json["result"] = or_null(result_name(recipient.result()).to_owned());
     json["reason"] = or_null(recipient.reason.clone());
+    let kind = Some(recipient.not_arrived_reason()).filter(|kind| *kind != v1::NotArrivedReason::Unspecified);
+    json["not_arrived_reason"] = json!(kind.map(|kind| enum_name(kind.as_str_name(), "NOT_ARRIVED_REASON_")));
     json["deciding_copy"] =
         json!(copy.map(|copy| json!({ "message_id": copy.message_id, "address": copy.address, "fate": copy.fate })));
     json

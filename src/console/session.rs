@@ -15,7 +15,7 @@ use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use http::HeaderMap;
 use postrider_config::{ClientScope, DEFAULT_CLIENT, KeyHash, PROXY_KEY_HEADER, Reloadable, Settings};
-use postrider_email::message::ClientId;
+use postrider_email::message::{ClientId, MessageId};
 use postrider_primitives::sha256;
 use postrider_store::{Actor, AuditAction, AuditLog, AuditSource, SessionStore, StoreError};
 use ring::hmac;
@@ -171,9 +171,31 @@ impl Sessions {
         Ok(Some(session))
     }
 
-    /// Whether the session has recently submitted this form, to this process or to another one.
-    pub(crate) async fn has_submitted(&self, session: &Session, form_key: &str) -> Result<bool, StoreError> {
-        self.store.has_submitted(&session.hash(), &sha256::hash(form_key)).await
+    /// Stores the messages that a form applies to, for all processes.
+    pub(crate) async fn save_preview(
+        &self,
+        session: &Session,
+        form_key: &str,
+        ids: &[MessageId],
+    ) -> Result<(), StoreError> {
+        self.store.save_preview(&session.hash(), &sha256::hash(form_key), ids).await
+    }
+
+    pub(crate) async fn preview(
+        &self,
+        session: &Session,
+        form_key: &str,
+    ) -> Result<Option<Vec<MessageId>>, StoreError> {
+        self.store.preview(&session.hash(), &sha256::hash(form_key)).await
+    }
+
+    /// Like [`preview`](Self::preview), for a form that is carried out only once.
+    pub(crate) async fn take_preview(
+        &self,
+        session: &Session,
+        form_key: &str,
+    ) -> Result<Option<Vec<MessageId>>, StoreError> {
+        self.store.take_preview(&session.hash(), &sha256::hash(form_key)).await
     }
 
     /// Records the form as submitted. Returns `false` if it was submitted before, or if the session has ended.

@@ -2,9 +2,13 @@
 
 use std::{sync::Arc, time::Duration};
 
+use postrider_email::message::MessageId;
 use postrider_primitives::boxed;
 
-use super::{Database, StoreError};
+use super::{Database, StoreError, error::read_id};
+
+/// How many confirmation pages a session can have open at a time.
+const KEPT_PREVIEWS: i64 = 20;
 
 /// How many submitted forms a session remembers, in order to recognize a form that is submitted twice.
 const REMEMBERED_FORMS: i32 = 100;
@@ -61,18 +65,72 @@ impl SessionStore {
         Ok(())
     }
 
-    /// Whether a form is among the last [`REMEMBERED_FORMS`] that a session has submitted.
+    /// Stores the messages that a form applies to. A session keeps its last [`KEPT_PREVIEWS`].
     #[boxed]
-    pub async fn has_submitted(&self, cookie_hash: &[u8], form_hash: &[u8]) -> Result<bool, StoreError> {
+    pub async fn save_preview(
+        &self,
+        cookie_hash: &[u8],
+        form_hash: &[u8],
+        ids: &[MessageId],
+    ) -> Result<(), StoreError> {
+        let ids = Vec::from_iter(ids.iter().map(|id| id.as_uuid()));
+        let statement = || {
+            sqlx::query!(
+                "with older as (
+                    delete from console_preview
+                    where cookie_hash = $1
+                        and form_hash in (
+                            select form_hash
+                            from console_preview
+                            where cookie_hash = $1
+                            order by created_at desc
+                            offset $4
+                        )
+                )
+                insert into console_preview (cookie_hash, form_hash, messages)
+                select cookie_hash, $2, $3
+                from console_session
+                where cookie_hash = $1
+                on conflict do nothing",
+                cookie_hash,
+                form_hash,
+                &ids,
+                KEPT_PREVIEWS - 1
+            )
+        };
+        self.database.general_pool.execute_with_retries("save_preview", statement).await.map(drop)
+    }
+
+    /// The messages that a form applies to; `None` if they are not kept.
+    #[boxed]
+    pub async fn preview(&self, cookie_hash: &[u8], form_hash: &[u8]) -> Result<Option<Vec<MessageId>>, StoreError> {
         let statement = || {
             sqlx::query_scalar!(
-                r#"select $2 = any (submitted_forms) as "found!" from console_session where cookie_hash = $1"#,
+                "select messages from console_preview where cookie_hash = $1 and form_hash = $2",
                 cookie_hash,
                 form_hash
             )
             .fetch_optional(&self.database.general_pool)
         };
-        Ok(self.database.general_pool.with_retries("find_session", statement).await?.unwrap_or(false))
+        let ids = self.database.general_pool.with_retries("find_session", statement).await?;
+        ids.map(|ids| ids.into_iter().map(read_id).collect()).transpose()
+    }
+
+    /// Like [`preview`](Self::preview), but only one caller gets the messages. After a lost reply, a retry would find
+    /// nothing, so there is none.
+    #[boxed]
+    pub async fn take_preview(
+        &self,
+        cookie_hash: &[u8],
+        form_hash: &[u8],
+    ) -> Result<Option<Vec<MessageId>>, StoreError> {
+        let statement = sqlx::query_scalar!(
+            "delete from console_preview where cookie_hash = $1 and form_hash = $2 returning messages",
+            cookie_hash,
+            form_hash
+        );
+        let ids = statement.fetch_optional(&self.database.general_pool).await?;
+        ids.map(|ids| ids.into_iter().map(read_id).collect()).transpose()
     }
 
     /// Records a form as submitted. Returns `false` if it was submitted before, or if the session has ended.

@@ -1,10 +1,14 @@
 //! Commands that change many things change only what their user named, and ask first on a terminal.
 
-use std::time::{Duration, SystemTime};
+use std::{
+    process::Stdio,
+    time::{Duration, SystemTime},
+};
 
 use postrider_devtools::sandbox::http::Fault;
 use postrider_test_support::program::{CommandOutput, Program, postrider, run, run_with_input};
 use serde_json::Value;
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 
 use super::{EMAIL, service, terminal::with_a_terminal};
 
@@ -142,7 +146,11 @@ async fn a_terminal_shows_the_count_for_each_client_and_asks() {
             "(all) MANUAL 2 SERVER Remove 2 entries? [y/N]",
             "entries removed: 2",
         ),
-        ("cancel --status not_yet_sent", "CLIENT MESSAGES news 2 SERVER Cancel 2 messages? [y/N]", "2 were canceled"),
+        (
+            "cancel --status not_yet_sent --scheduled included",
+            "CLIENT MESSAGES news 2 SERVER Cancel 2 messages? [y/N]",
+            "2 were canceled",
+        ),
         ("retry --all", "CLIENT MESSAGES shop 1 SERVER Retry 1 message? [y/N]", "1 will be retried"),
         (
             "erase nobody@example.com",
@@ -212,5 +220,35 @@ async fn an_option_for_scheduled_messages_selects_nothing_and_the_start_of_1970_
     program.run(["suppressions", "add", "ada@example.org"]).await.expect_success();
     let output = program.run(["suppressions", "remove", "--since", "1970-01-01T00:00:00Z", "--dry-run"]).await;
     assert!(output.expect_success().ends_with("would be removed: 1\n"), "{output:?}");
+    program.stop().await;
+}
+
+#[tokio::test]
+#[ignore = "needs script"]
+async fn a_confirmed_command_changes_what_it_has_listed_and_says_how_many_it_has_left() {
+    let (gateway, program) = service().await;
+    gateway.set_fault(Fault::Status { code: 422, retry_after: None }).expect("a fault");
+    for (line, client) in [("resend --result not-arrived", "resent"), ("cancel --status failed", "canceled")] {
+        let fail = async || send(&program, &["--client", client, "--wait"]).await;
+        let shown = fail().await;
+        let mut command = with_a_terminal(&program, &format!("{line} --of-client {client}"), &[]);
+        let mut terminal = command.stdin(Stdio::piped()).kill_on_drop(true).spawn().expect("it starts");
+        let mut screen = BufReader::new(terminal.stdout.take().expect("its output"));
+        let mut preview = Vec::new();
+        while !preview.ends_with(b"[y/N]") {
+            assert!(screen.read_until(b']', &mut preview).await.expect("it writes") > 0, "{}", preview.escape_ascii());
+        }
+        let preview = String::from_utf8(preview).expect("text");
+        assert!(preview.lines().any(|row| row.contains(&shown) && row.contains("anna@example.com")), "{preview}");
+
+        let later = fail().await;
+        terminal.stdin.as_mut().expect("its input").write_all(b"y\n").await.expect("it reads");
+        let mut result = String::new();
+        screen.read_to_string(&mut result).await.expect("it writes");
+        assert!(result.contains("1 more message matches, and was left for the next time"), "{result}");
+        for (id, status) in [(shown, "CANCELED"), (later, "FAILED_NOT_RETRYABLE")] {
+            assert_eq!(program.database().count(&format!("outbox where id = '{id}' and status = '{status}'")).await, 1);
+        }
+    }
     program.stop().await;
 }

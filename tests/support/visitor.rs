@@ -72,6 +72,11 @@ impl Visitor {
     }
 
     /// Submits a fresh form that tests providers.
+    /// Opens the confirmation page of an action for this selection, and submits its form.
+    pub async fn confirm(&self, page: &str, selection: &str) -> Answer {
+        self.post(page, &self.get(&format!("{page}?{selection}")).await.hidden_fields()).await
+    }
+
     pub async fn test_provider(&self, fields: &str) -> Answer {
         self.post("test-provider", &format!("{fields}&key={}", uuid::Uuid::now_v7())).await
     }

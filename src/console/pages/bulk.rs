@@ -1,22 +1,22 @@
 //! Retries, cancels, confirms or releases messages, after showing how many.
 //!
-//! A filter selects only messages that were accepted before the count on the confirmation page. The messages are
-//! counted again when the operator confirms, and if the number has grown, the page asks again. The action changes at
-//! most the confirmed number of messages, unless the operator allows more. Submitting the same form twice runs the
-//! action only once.
+//! The action takes the messages that the confirmation page has counted. Submitting the same form twice runs it only
+//! once.
 
 use std::time::Duration;
 
 use http::StatusCode;
 use maud::{Html, html};
 use postrider_email::{filter::Scheduled, message::MessageId};
-use postrider_operations::operator::{BulkCounts, BulkRequest, MAX_NOTE_CHARS, Selection, read_note};
+use postrider_operations::operator::{
+    BulkCounts, BulkRequest, MAX_LISTED_MESSAGES, MAX_NOTE_CHARS, Selection, read_note,
+};
 use postrider_primitives::named_enum;
 use postrider_store::Filter;
 use time::OffsetDateTime;
 use tokio::time::timeout;
 
-use super::{filter, message_list, suppressed};
+use super::{counted, filter, message_list, suppressed};
 use crate::{
     error::PageError,
     format::{self, Severity},
@@ -30,9 +30,6 @@ use crate::{
 /// The timeout for counting the selected messages. It is shorter than the timeout of the whole request. After a slow
 /// count, the operator is therefore told that nothing was changed, and not that the action is still running.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(20);
-
-/// How many of the selected messages the confirmation page shows.
-const MAX_SHOWN_MESSAGES: usize = 10;
 
 named_enum! {
     /// The name of an action is its verb, and also the name of its page.
@@ -49,89 +46,75 @@ named_enum! {
 struct Plan {
     action: BulkAction,
     selection: Selection,
-    /// The parameters that reproduce this plan. They include `counted_at`, the time of the first count, so they also
-    /// identify the form: a later form for the same messages has a different time.
+    /// The parameters that reproduce this plan.
     parameters: Parameters,
     /// The page to return to.
     back: String,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Mode {
-    Count,
-    Change { limit: Option<u64> },
-}
-
 pub(crate) async fn confirm(context: &PageContext, action: BulkAction) -> Result<PageReply, PageError> {
-    let plan = Plan::read(context, action).await?;
+    let plan = Plan::read(context, action, context.parameters(), context.now).await?;
     let counts = plan.count(context).await?;
     let notice = if action == BulkAction::Retry && counts.messages > 0 {
         suppressed::retry_warning(context, &plan.selection).await?
     } else {
         Html::default()
     };
-    Ok(plan.confirmation_page(context, counts, None, notice).await?.into())
+    Ok(plan.confirmation_page(context, counts, notice).await?.into())
 }
 
 pub(crate) async fn run(context: &PageContext, action: BulkAction) -> Result<PageReply, PageError> {
-    let plan = Plan::read(context, action).await?;
-    let parameters = context.parameters();
-    let confirmed_count: u64 = parameters.number("count")?;
-    let sessions = &context.console.sessions;
-    let form_key = plan.parameters.link(action.as_str());
-
-    // Check for a duplicate submit before counting again. Otherwise the page could say "Nothing was changed", although
-    // the first submit has made changes.
-    if sessions.has_submitted(&context.session, &form_key).await? {
-        return Ok(plan.already_submitted().into());
-    }
-    if read_note(parameters.get("note")).is_err() {
-        let page = plan.confirmation_page(context, plan.count(context).await?, None, Html::default()).await?;
+    let fields = context.parameters().without(&["token", "note"]);
+    let Some(previewed) = counted::take(context, &fields).await? else {
+        return Ok(counted::gone(context, &fields).into());
+    };
+    let plan = Plan::read(context, action, &fields, counted::time(context, &fields)?).await?;
+    if read_note(context.parameters().get("note")).is_err() {
+        let page = plan.confirmation_page(context, plan.count(context).await?, Html::default()).await?;
         return Ok(page.with_status(StatusCode::BAD_REQUEST).into());
     }
-    let limit = if parameters.has("allow_more") { None } else { Some(confirmed_count) };
-    if limit.is_some() {
-        let counts = plan.count(context).await?;
-        if counts.messages > confirmed_count {
-            let page = plan.confirmation_page(context, counts, Some(confirmed_count), Html::default()).await?;
-            return Ok(page.with_status(StatusCode::CONFLICT).into());
-        }
-    }
-    if !sessions.record_submitted_form(&context.session, &form_key).await? {
-        return Ok(plan.already_submitted().into());
-    }
 
-    let changed = plan.call(context, Mode::Change { limit }).await?;
+    let changed = plan.call(context, Some(previewed.clone())).await?;
+    let left_out = counted::left_out(&previewed, async { Ok(plan.count(context).await?.changed) }).await;
+    let skipped = (previewed.len() as u64).saturating_sub(changed.messages);
+    let is_complete = skipped == 0 && changed.may_have_been_sent == 0 && left_out.is_empty();
+    let text = describe_result(action, &changed, skipped) + &left_out;
+    Ok(PageReply::flash(&plan.back, if is_complete { Severity::Good } else { Severity::Warning }, &text))
+}
+
+/// `skipped` is the number of counted messages to which the action did not apply any more.
+fn describe_result(action: BulkAction, changed: &BulkCounts, skipped: u64) -> String {
     let verb = match action {
         BulkAction::Retry => "Retried",
         BulkAction::Cancel => "Canceled",
         BulkAction::Confirm => "Confirmed",
         BulkAction::Release => "Released",
     };
-    let mut text = format!("{verb} {}.", format::count(changed.messages, "message"));
+    let mut text = match changed.messages {
+        0 => "Nothing was changed.".to_owned(),
+        messages => format!("{verb} {}.", format::count(messages, "message")),
+    };
     if changed.too_old > 0 {
         text += &format!(" {} of them failed, since they had waited too long.", format::number(changed.too_old));
     }
     if changed.may_have_been_sent > 0 {
         text += &format!(" {} of them may have been sent.", format::number(changed.may_have_been_sent));
     }
-    if changed.messages < confirmed_count {
-        text += &format!(
-            " The status of {} had changed meanwhile.",
-            format::count(confirmed_count - changed.messages, "message")
-        );
+    if skipped > 0 {
+        text += &format!(" The status of {} had changed meanwhile.", format::count(skipped, "message"));
     }
-    let is_complete = changed.messages >= confirmed_count && changed.may_have_been_sent == 0;
-    Ok(PageReply::flash(&plan.back, if is_complete { Severity::Good } else { Severity::Warning }, &text))
+    text
 }
 
 impl Plan {
     /// Reads the selection from the parameters: either message IDs, or `all` and a filter. Fails if neither is given.
-    async fn read(context: &PageContext, action: BulkAction) -> Result<Self, PageError> {
-        let parameters = context.parameters().without(&["token", "count", "allow_more", "note"]);
-        let counted_at =
-            filter::time(&parameters, "counted_at", context.now)?.unwrap_or(context.now).truncate_to_millisecond();
-        let parameters = parameters.without(&["counted_at"]).with("counted_at", &filter::write_time(counted_at));
+    async fn read(
+        context: &PageContext,
+        action: BulkAction,
+        parameters: &Parameters,
+        counted_at: OffsetDateTime,
+    ) -> Result<Self, PageError> {
+        let parameters = parameters.without(&["token"]).without(&counted::FIELDS);
         // `include_unknown` includes messages that may have arrived. Only the value 1 is allowed: other
         // code tests only whether the parameter is present, so 0 would mean true.
         parameters.choice("include_unknown", &["1"], |value| value)?;
@@ -140,7 +123,7 @@ impl Plan {
         }
         let message_ids = parameters.message_ids("id")?;
         if !message_ids.is_empty() {
-            parameters.allow_only(&["id", "back", "include_unknown", "counted_at"])?;
+            parameters.allow_only(&["id", "back", "include_unknown"])?;
         }
         let back = match &message_ids[..] {
             [] => return Err(PageError::invalid("selection", "is empty. Go back and select at least one message")),
@@ -157,16 +140,15 @@ impl Plan {
         parameters: Parameters,
         counted_at: OffsetDateTime,
     ) -> Result<Self, PageError> {
-        let filter_parameters = parameters.without(&["all", "include_unknown", "counted_at"]);
+        let filter_parameters = parameters.without(&["all", "include_unknown"]);
         let filter = filter::read_for_action(context, &filter_parameters, counted_at).await?;
-        let accepted_before = Some(filter.accepted_before.map_or(counted_at, |before| before.min(counted_at)));
         // A page cannot refuse and name an option. It leaves the scheduled messages out, and has a link to include them.
         let is_unclear = action == BulkAction::Cancel && filter.is_unclear_about_scheduled();
         let by_default = if is_unclear { Scheduled::Excluded } else { Scheduled::Included };
         let scheduled = filter.scheduled.or((action == BulkAction::Cancel).then_some(by_default));
         Ok(Self {
             action,
-            selection: Selection::Filter(Filter { accepted_before, scheduled, ..filter }.into()),
+            selection: Selection::Filter(Filter { scheduled, ..filter }.into()),
             parameters,
             back: filter_parameters.link("messages"),
         })
@@ -180,7 +162,7 @@ impl Plan {
             };
             // The query keeps its connection even if the page is abandoned. So the count runs in its own task, which
             // holds the permit until the query ends.
-            let call = self.call(context, Mode::Count);
+            let call = self.call(context, None);
             let task = tokio::spawn(async move {
                 let _permit = permit;
                 call.await
@@ -190,16 +172,21 @@ impl Plan {
         timeout(COUNT_TIMEOUT, count).await.map_err(|_| PageError::TooSlow)?
     }
 
-    fn call(&self, context: &PageContext, mode: Mode) -> impl Future<Output = Result<BulkCounts, PageError>> + use<> {
+    /// Changes the `previewed` messages. Without them, it only counts.
+    fn call(
+        &self,
+        context: &PageContext,
+        previewed: Option<Vec<MessageId>>,
+    ) -> impl Future<Output = Result<BulkCounts, PageError>> + use<> {
+        let note = if previewed.is_some() { context.parameters().get("note") } else { "" }.to_owned();
         let request = BulkRequest {
             selection: self.selection.clone(),
-            dry_run: mode == Mode::Count,
+            dry_run: previewed.is_none(),
             include_outcome_unknown: self.parameters.has("include_unknown"),
-            limit: if let Mode::Change { limit } = mode { limit } else { None },
+            previewed,
             // A list has its own address to return to, and the page of one message does not.
             is_from_list: self.parameters.has("back"),
         };
-        let note = if mode == Mode::Count { "" } else { context.parameters().get("note") }.to_owned();
         let console = context.console.clone();
         let actor = context.session.actor();
         let action = self.action;
@@ -217,13 +204,10 @@ impl Plan {
         }
     }
 
-    /// Renders the confirmation page. `confirmed_before` is set if the page asks again because the count has grown. It
-    /// is the count that the operator had confirmed.
     async fn confirmation_page(
         &self,
         context: &PageContext,
         counts: BulkCounts,
-        confirmed_before: Option<u64>,
         notice: Html,
     ) -> Result<Page, PageError> {
         let preview = self.preview(context, &counts).await?;
@@ -243,19 +227,16 @@ impl Plan {
                     @let limit = format!("up to {MAX_NOTE_CHARS} characters");
                     (fields.text("note", &format!("Note, such as the provider's ticket (optional, {limit})")))
                 }
-                @if confirmed_before.is_some() {
-                    label { input type="checkbox" name="allow_more"; " Continue even if the number grows again" }
-                }
                 (forms::confirm_buttons(if is_safe { "primary" } else { "danger" }, &action, &self.back))
             }
         };
+        let form = if counts.messages == 0 {
+            html! { div.buttons { a.button href=(self.back) { "Go back" } } }
+        } else {
+            let hidden = counted::save(context, &self.parameters, &counts.changed).await?;
+            forms::post(&context.session, verb, &hidden, controls)
+        };
         let body = html! {
-            @if let Some(confirmed) = confirmed_before {
-                p.notice.warning role="alert" {
-                    "Nothing was changed: more messages match than the "
-                    (format::number(confirmed)) " that you confirmed."
-                }
-            }
             (notice)
             @match &self.selection {
                 Selection::Filter(filter) => (filter::describe(&self.parameters, filter.lane.as_ref(), context.now)),
@@ -267,12 +248,7 @@ impl Plan {
             (filter::uncompared_notice(counts.uncompared_subjects))
             (self.consequences(&counts))
             (scheduled)
-            @if counts.messages == 0 {
-                div.buttons { a.button href=(self.back) { "Go back" } }
-            } @else {
-                @let hidden = self.parameters.clone().with("count", &counts.messages.to_string());
-                (forms::post(&context.session, verb, &hidden, controls))
-            }
+            (form)
         };
         let title = match counts.messages {
             0 if self.action == BulkAction::Release && counts.skipped > 0 => "Only messages with HOLD are left".into(),
@@ -282,15 +258,20 @@ impl Plan {
         Ok(Page::dialog(&title, body))
     }
 
-    /// The messages that the action would change: their subjects for a filter, or else the first of them.
+    /// The messages that the action would change. For a filter, it counts their subjects, and lists them if they are few.
     async fn preview(&self, context: &PageContext, counts: &BulkCounts) -> Result<Html, PageError> {
-        match &self.selection {
-            _ if counts.messages == 0 || !context.may(Access::Inspect) => Ok(Html::default()),
-            Selection::Filter(_) => {
-                Ok(filter::subjects_table("Messages", &context.operator().count_subjects(counts).await?))
-            }
-            Selection::Ids(_) => first_messages(context, &Vec::from_iter(counts.changed.iter().rev().copied())).await,
+        if counts.messages == 0 || !context.may(Access::Inspect) {
+            return Ok(Html::default());
         }
+        let mut ids = counts.changed.clone();
+        ids.sort_unstable_by(|one, other| other.cmp(one));
+        if let Selection::Ids(_) = self.selection {
+            return first_messages(context, &ids).await;
+        }
+        let subjects = filter::subjects_table("Messages", &context.operator().count_subjects(counts).await?);
+        let listed =
+            if ids.len() <= MAX_LISTED_MESSAGES { first_messages(context, &ids).await? } else { Html::default() };
+        Ok(html! { (subjects) (listed) })
     }
 
     /// Says how many scheduled messages a cancellation includes or leaves out, with a link that changes that.
@@ -301,7 +282,7 @@ impl Plan {
         let count = context.operator().count_scheduled(filter).await?;
         let messages = format::count(count, "message");
         let link = |scheduled: Scheduled| {
-            self.parameters.without(&["scheduled", "counted_at"]).with("scheduled", scheduled.as_str()).link("cancel")
+            self.parameters.without(&["scheduled"]).with("scheduled", scheduled.as_str()).link("cancel")
         };
         Ok(html! {
             @if count > 0 && filter.scheduled == Some(Scheduled::Excluded) {
@@ -316,20 +297,6 @@ impl Plan {
                 }
             }
         })
-    }
-
-    fn already_submitted(&self) -> Page {
-        let body = html! {
-            p {
-                "It was not carried out again. The audit log shows what the first submission did. "
-                "If no entry appears there, nothing was changed."
-            }
-            div.buttons {
-                a.button href="audit" { "Show the audit log" }
-                a.button href=(self.parameters.without(&["counted_at"]).link(self.action.as_str())) { "Count again" }
-            }
-        };
-        Page::dialog("This form was already submitted", body).with_status(StatusCode::CONFLICT)
     }
 
     fn consequences(&self, counts: &BulkCounts) -> Html {
@@ -379,7 +346,7 @@ impl Plan {
     /// Says whether messages that may have arrived are included, with a link that changes that. `which` describes them,
     /// and `risk` what follows if they are.
     fn unknown_notice(&self, counts: &BulkCounts, which: &str, risk: &str) -> Html {
-        let without_unknown = self.parameters.without(&["include_unknown", "counted_at"]);
+        let without_unknown = self.parameters.without(&["include_unknown"]);
         let page = self.action.as_str();
         html! {
             @if self.parameters.has("include_unknown") {
@@ -399,7 +366,7 @@ impl Plan {
 }
 
 async fn first_messages(context: &PageContext, ids: &[MessageId]) -> Result<Html, PageError> {
-    let shown = &ids[..ids.len().min(MAX_SHOWN_MESSAGES)];
+    let shown = &ids[..ids.len().min(MAX_LISTED_MESSAGES)];
     let summaries = context.outbox().summaries(shown).await?;
     let copies = context.outbox().copy_links(shown).await?;
     Ok(html! {

@@ -1,9 +1,9 @@
 //! Sends the messages that match a filter again: shows how many, then sends them in steps and shows the progress.
 //!
-//! A step is one POST request. The form holds all the state, so any process can handle the next step, and leaving the
+//! A step is one POST request. The form holds the progress, so any process can handle the next step, and leaving the
 //! page stops the action. Submitting a form twice is safe, since each recipient gets at most one copy.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use maud::{Html, html};
 use postrider_monitoring::wording::SubjectCounts;
@@ -12,7 +12,7 @@ use postrider_store::{Actor, DeliveryFilter, Filter, PageCursor};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
-use super::{filter, message_list, resend, resend_report};
+use super::{counted, filter, message_list, resend, resend_report};
 use crate::{
     error::PageError,
     format::{self, Severity},
@@ -29,12 +29,9 @@ const PAGE: &str = "resend-all";
 const COUNT_TIME_LIMIT: Duration = Duration::from_secs(10);
 const STEP_TIME_LIMIT: Duration = Duration::from_secs(5);
 
-/// The value of the form field `count` if counting ran out of time. It means "all messages that match".
-const ALL_MATCHING: &str = "all";
-
-/// The form fields that are not filter conditions, in addition to [`SKIP_FIELDS`]. `not_through` names a provider that
-/// the copies must avoid.
-const FORM_FIELDS: [&str; 6] = ["token", "counted_at", "count", "not_through", "page", "sent"];
+/// The form fields that do not select messages, in addition to [`SKIP_FIELDS`]. `not_through` names a provider that the
+/// copies must avoid.
+const FORM_FIELDS: [&str; 4] = ["token", "not_through", "page", "sent"];
 
 /// The reasons for skipping a message, and the form fields that count each reason. Both are in the order of
 /// [`skip_counts`].
@@ -46,16 +43,15 @@ const SKIP_FIELDS: [&str; 5] =
 struct ResendSelection {
     /// The filter parameters, in the same form as in the URL of the Messages page.
     parameters: Parameters,
-    /// The parsed filter, limited to messages that were accepted before `counted_at`, the time at which the
-    /// confirmation page counted them.
     filter: Filter,
+    /// When the confirmation page counted the messages.
     counted_at: OffsetDateTime,
 }
 
 /// What the steps have done so far.
 struct ResendProgress {
-    /// The count that the operator has confirmed; `None` for all messages that match.
-    confirmed: Option<u64>,
+    /// The count that the operator has confirmed.
+    confirmed: u64,
     sent: u64,
     /// The number of skipped messages for each of [`SKIP_REASONS`].
     skipped: [u64; 5],
@@ -80,26 +76,7 @@ pub(crate) fn unsent_button(context: &PageContext, filter: &Parameters) -> Html 
 
 pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     let selection = ResendSelection::read(context, context.parameters().clone(), context.now).await?;
-    let filter = selection.filter.clone();
-    let request = BulkResendRequest {
-        filter,
-        not_through: None,
-        dry_run: true,
-        from: None,
-        limit: None,
-        omits_resent: false,
-        omits_skipped: false,
-    };
-    let permit = context.console.count_permit.clone().acquire_owned().await.ok();
-    let operator = context.operator().clone();
-    let actor = context.session.actor();
-    // A query keeps its connection even if the page is abandoned. So the count runs in its own task, which holds the
-    // permit until the count ends.
-    let count = tokio::spawn(async move {
-        let _permit = permit;
-        resend_pages(&operator, &actor, request, COUNT_TIME_LIMIT).await
-    });
-    let plan = count.await.map_err(|_| PageError::Internal)??;
+    let plan = count(context, selection.dry_run()).await?;
     let default = if selection.filter.is_not_arrived() {
         "The provider that was at fault, if any"
     } else {
@@ -114,39 +91,54 @@ pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageErro
         counts.is_partial = plan.next.is_some();
         emails = html! { (filter::subjects_table("Copies", &counts)) (emails) };
     }
-    Ok(selection.confirmation_page(context, &plan, choice, emails).into())
+    Ok(selection.confirmation_page(context, &plan, choice, emails).await?.into())
 }
 
 /// Runs one step of the resend, and shows the progress or the final result.
 pub(crate) async fn send(context: &PageContext) -> Result<PageReply, PageError> {
     let form = context.parameters();
-    let counted_at = filter::time(form, "counted_at", context.now)?.unwrap_or(context.now);
-    let selection =
-        ResendSelection::read(context, form.without(&FORM_FIELDS).without(&SKIP_FIELDS), counted_at).await?;
-    let mut progress = ResendProgress::read(form)?;
+    let fields = form.without(&FORM_FIELDS).without(&SKIP_FIELDS);
+    let Some(previewed) = counted::read(context, &fields).await? else {
+        return Ok(counted::gone(context, &fields).into());
+    };
+    let counted_at = counted::time(context, &fields)?;
+    let selection = ResendSelection::read(context, fields.without(&counted::FIELDS), counted_at).await?;
+    let mut progress = ResendProgress::read(form, previewed.len() as u64)?;
+    let without_names = BulkResendRequest { omits_resent: true, omits_skipped: true, ..selection.dry_run() };
     let request = BulkResendRequest {
-        filter: selection.filter.clone(),
         not_through: resend::not_through(form),
         dry_run: false,
         from: message_list::cursor(context)?,
-        limit: progress.remaining(),
-        omits_resent: true,
-        omits_skipped: true,
+        previewed: Some(BTreeSet::from_iter(previewed.iter().copied())),
+        ..without_names.clone()
     };
     let step = resend_pages(context.operator(), &context.session.actor(), request, STEP_TIME_LIMIT).await?;
     progress.sent = progress.sent.saturating_add(step.counts.sent);
     for (total, count) in progress.skipped.iter_mut().zip(skip_counts(&step)) {
         *total = total.saturating_add(count);
     }
-    let page = match step.next {
-        Some(next) if progress.remaining() != Some(0) => selection.progress_page(context, &progress, next),
-        _ => selection.result_page(&progress, &step),
-    };
-    Ok(page.into())
+    if let Some(next) = step.next {
+        return Ok(selection.progress_page(context, &progress, next).into());
+    }
+    let left_out = counted::left_out(&previewed, async { Ok(count(context, without_names).await?.ids) }).await;
+    Ok(selection.result_page(&progress, &step, &left_out).into())
 }
 
-/// Resends one batch of messages after another, and adds up the results. Stops after the last batch, at the request's
-/// `limit`, or when `time_limit` has passed.
+async fn count(context: &PageContext, dry_run: BulkResendRequest) -> Result<BulkResendPage, PageError> {
+    let permit = context.console.count_permit.clone().acquire_owned().await.ok();
+    let operator = context.operator().clone();
+    let actor = context.session.actor();
+    // A query keeps its connection even if the page is abandoned. So the count runs in its own task, which holds the
+    // permit until the count ends.
+    let count = tokio::spawn(async move {
+        let _permit = permit;
+        resend_pages(&operator, &actor, dry_run, COUNT_TIME_LIMIT).await
+    });
+    count.await.map_err(|_| PageError::Internal)?
+}
+
+/// Resends one batch of messages after another, and adds up the results. Stops after the last batch, or when
+/// `time_limit` has passed.
 async fn resend_pages(
     operator: &Operator,
     actor: &Actor,
@@ -158,29 +150,23 @@ async fn resend_pages(
     loop {
         let page = operator.resend_matching(actor, request.clone()).await?;
         request.from = page.next;
-        request.limit = request.limit.map(|limit| limit.saturating_sub(page.counts.sent));
         total.append(page);
         request.omits_resent |= total.resent.len() == MAX_LISTED_RECIPIENTS;
         request.omits_skipped |= total.skipped.len() == MAX_LISTED_RECIPIENTS;
-        if request.from.is_none() || request.limit == Some(0) || started_at.elapsed() > time_limit {
+        if request.from.is_none() || started_at.elapsed() > time_limit {
             return Ok(total);
         }
     }
 }
 
 impl ResendProgress {
-    fn read(form: &Parameters) -> Result<Self, PageError> {
-        let confirmed = if form.get("count") == ALL_MATCHING { None } else { Some(form.number("count")?) };
+    fn read(form: &Parameters, confirmed: u64) -> Result<Self, PageError> {
         let sent = if form.has("sent") { form.number("sent")? } else { 0 };
         let mut skipped = [0; 5];
         for (count, field) in skipped.iter_mut().zip(SKIP_FIELDS) {
             *count = if form.has(field) { form.number(field)? } else { 0 };
         }
         Ok(Self { confirmed, sent, skipped })
-    }
-
-    fn remaining(&self) -> Option<u64> {
-        self.confirmed.map(|confirmed| confirmed.saturating_sub(self.sent))
     }
 }
 
@@ -193,37 +179,41 @@ impl ResendSelection {
         if parameters.has("search") {
             return Err(PageError::invalid("search", "cannot be used to send emails again. Use the filters"));
         }
-        let counted_at = counted_at.truncate_to_millisecond();
-        let mut filter = filter::read_for_action(context, &parameters, counted_at).await?;
-        filter.accepted_before = Some(filter.accepted_before.map_or(counted_at, |before| before.min(counted_at)));
+        let filter = filter::read_for_action(context, &parameters, counted_at).await?;
         Ok(Self { parameters, filter, counted_at })
     }
 
-    fn confirmation_page(
+    fn dry_run(&self) -> BulkResendRequest {
+        BulkResendRequest {
+            filter: self.filter.clone(),
+            not_through: None,
+            dry_run: true,
+            from: None,
+            limit: None,
+            previewed: None,
+            omits_resent: false,
+            omits_skipped: false,
+        }
+    }
+
+    async fn confirmation_page(
         &self,
         context: &PageContext,
         plan: &BulkResendPage,
         provider_choice: Html,
         tables: Html,
-    ) -> Page {
-        let count = plan.counts.sent;
-        let is_complete = plan.next.is_none();
-        let (emails, confirmed) = if is_complete {
-            (format::count(count, "email"), count.to_string())
-        } else {
-            ("all that match".to_owned(), ALL_MATCHING.to_owned())
-        };
-        let action = format!("Send {emails} again");
+    ) -> Result<Page, PageError> {
+        let action = format!("Send {} again", format::count(plan.counts.sent, "email"));
         let back = self.parameters.link("messages");
-        let is_empty = is_complete && count == 0;
-        let hidden = self.parameters.clone().with("counted_at", &filter::write_time(self.counted_at));
+        let hidden =
+            if plan.ids.is_empty() { None } else { Some(counted::save(context, &self.parameters, &plan.ids).await?) };
         let controls = html! { div.stack { (provider_choice) (forms::confirm_buttons("primary", &action, &back)) } };
         let body = html! {
             (filter::describe(&self.parameters, self.filter.lane.as_ref(), self.counted_at))
-            @if !is_complete {
+            @if plan.next.is_some() {
                 p.notice.warning {
-                    "There are too many messages to count them all. At least " (format::count(count, "email"))
-                    " would be sent again."
+                    "There are too many messages to count them all. These are the newest. "
+                    "For the others, count again afterwards, or choose an earlier period."
                 }
             }
             (tables)
@@ -232,21 +222,21 @@ impl ResendSelection {
                 p { (text) }
             }
             (warnings(plan))
-            @if is_empty {
-                div.buttons { a.button href=(back) { "Go back" } }
-            } @else {
+            @if let Some(hidden) = &hidden {
                 p { "Each copy is a separate message. It goes only to the recipients that match, once at most." }
-                (forms::post(&context.session, PAGE, &hidden.with("count", &confirmed), controls))
+                (forms::post(&context.session, PAGE, hidden, controls))
+            } @else {
+                div.buttons { a.button href=(back) { "Go back" } }
             }
         };
-        let title = if !is_empty {
+        let title = if hidden.is_some() {
             format!("{action}?")
         } else if plan.skipped.is_empty() {
             "Nothing to send again".to_owned()
         } else {
             "Each of these emails needs its own step".to_owned()
         };
-        Page::dialog(&title, body)
+        Ok(Page::dialog(&title, body))
     }
 
     /// The page between two steps. The console's JavaScript submits its form automatically.
@@ -264,22 +254,18 @@ impl ResendSelection {
         };
         let body = html! {
             p role="status" {
-                (format::number(progress.sent))
-                @if let Some(confirmed) = progress.confirmed { " of " (format::number(confirmed)) }
-                " are on their way."
+                (format::number(progress.sent)) " of " (format::number(progress.confirmed)) " are on their way."
             }
-            @if let Some(confirmed) = progress.confirmed {
-                progress value=(progress.sent) max=(confirmed) aria-label="Emails sent again" {}
-            }
+            progress value=(progress.sent) max=(progress.confirmed) aria-label="Emails sent again" {}
             p.muted { "Leaving this page stops it. If you start again, only the remaining emails are sent." }
             (forms::post(&context.session, PAGE, &hidden, buttons))
         };
         Page::dialog("Sending emails again", body)
     }
 
-    fn result_page(&self, progress: &ResendProgress, last_step: &BulkResendPage) -> Page {
-        let is_below_confirmed = progress.remaining().is_some_and(|remaining| remaining > 0);
-        let severity = if is_below_confirmed { Severity::Warning } else { Severity::Good };
+    fn result_page(&self, progress: &ResendProgress, last_step: &BulkResendPage, left_out: &str) -> Page {
+        let is_below_confirmed = progress.sent < progress.confirmed;
+        let severity = if is_below_confirmed || !left_out.is_empty() { Severity::Warning } else { Severity::Good };
         // Build a filter that finds the copies. Each copy was accepted after `counted_at`, and shares these fields with
         // the message that it was made from.
         let shared_fields =
@@ -290,7 +276,7 @@ impl ResendSelection {
             p.notice.(severity.class()) role="status" {
                 @if progress.sent > 0 { "The copies are on their way. " }
                 @if is_below_confirmed { "That is fewer than you confirmed. " }
-                (skipped_text(progress.skipped).unwrap_or_default())
+                (skipped_text(progress.skipped).unwrap_or_default()) (left_out)
             }
             @if is_below_confirmed || last_step.counts.other > 0 { (warnings(last_step)) }
             div.buttons {

@@ -2,7 +2,10 @@
 
 use maud::{Html, html};
 use postrider_email::{
-    delivery::{DeliveryEvent, EventCause, OutcomeClass, ProviderName, RecordedEvent, Skip, Status, text_after_code},
+    delivery::{
+        CancelCause, DeliveryEvent, EventCause, OutcomeClass, ProviderName, RecordedEvent, Skip, Status,
+        text_after_code,
+    },
     message::{ERASED_ADDRESS, EmailAddress},
 };
 use postrider_operations::{
@@ -11,7 +14,7 @@ use postrider_operations::{
 };
 use postrider_store::{Acceptance, HistoryEntry, HistoryKind, MessageStatus};
 
-use super::{content, suppressed};
+use super::{content, copies::destination, suppressed};
 use crate::{
     error::PageError,
     format::{self, Severity, dl_item},
@@ -59,7 +62,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
             section #recipients .card data-live { h2 { "Recipients" } (recipients(context, &message, &result)) }
         }
         div.message {
-            section #history .card data-live { h2 { "History" } (history(context, &message, &copies)) }
+            section #history .card data-live { h2 { "History" } (history(context, &message, &family, &copies)) }
             @if let Some(content) = &content { (content::section(context, &id, content)) }
             section #details .card data-live { h2 { "Details" } (details(context, &message, &acceptance)) }
         }
@@ -220,15 +223,24 @@ fn details(context: &PageContext, message: &MessageStatus, acceptance: &Acceptan
     }
 }
 
-fn history(context: &PageContext, message: &MessageStatus, copies: &[MessageStatus]) -> Html {
+fn history(context: &PageContext, message: &MessageStatus, family: &Copies, copies: &[MessageStatus]) -> Html {
+    let mut copies = copies.iter().peekable();
     html! {
         ol.timeline {
             li.neutral {
                 strong { "Accepted by Postrider" }
-                @if let Some(first) = message.copy_of { p { "A copy of " (format::message_link(&first.to_string())) } }
+                @if let Some(first) = message.copy_of {
+                    p {
+                        @if family.is_extra(message.id) { "An extra copy of " } @else { "A copy of " }
+                        (format::message_link(&first.to_string()))
+                    }
+                }
                 small { (format::time(message.accepted_at)) }
             }
             @for item in status::history(message.events.clone(), message.delivery_events.clone()) {
+                @while let Some(copy) = copies.next_if(|copy| copy.accepted_at <= item.time()) {
+                    (copy_entry(context, copy, family))
+                }
                 @match item {
                     HistoryItem::Entry(item) => {
                         (skipped(context, &item.skipped, item.provider.as_ref())) (entry(context, &item))
@@ -237,16 +249,20 @@ fn history(context: &PageContext, message: &MessageStatus, copies: &[MessageStat
                 }
             }
             (skipped(context, &message.skipped, None))
-            @for copy in copies {
-                li.neutral {
-                    strong { "Sent again as " (format::message_link(&copy.id.to_string())) }
-                    @for confirmed in copy.events.iter().filter(|entry| entry.is_confirmation()) {
-                        @let detail = confirmed.detail.as_deref().unwrap_or_default();
-                        p { "Confirmed at " (format::time(confirmed.at)) ": " (answer(context, "", detail)) }
-                    }
-                    small { (format::time(copy.id.time())) }
-                }
+            @for copy in copies { (copy_entry(context, copy, family)) }
+        }
+    }
+}
+
+fn copy_entry(context: &PageContext, copy: &MessageStatus, family: &Copies) -> Html {
+    html! {
+        li.neutral {
+            strong { "Sent again " (destination(context, copy, family)) }
+            @for confirmed in copy.events.iter().filter(|entry| entry.is_confirmation()) {
+                @let detail = confirmed.detail.as_deref().unwrap_or_default();
+                p { "Confirmed at " (format::time(confirmed.at)) ": " (answer(context, "", detail)) }
             }
+            small { (format::time(copy.accepted_at)) }
         }
     }
 }
@@ -307,6 +323,9 @@ fn entry_headline(entry: &HistoryEntry) -> (Severity, String) {
         }
         HistoryKind::Reclaim => (severity, "Reclaimed from a dispatcher whose lease had expired".to_owned()),
         HistoryKind::Retried => (Severity::Neutral, "Retried by an operator".to_owned()),
+        HistoryKind::Canceled if entry.cancel_cause == Some(CancelCause::Application) => {
+            (Severity::Neutral, "Canceled by its application".to_owned())
+        }
         HistoryKind::GaveUp => (Severity::Bad, "Given up".to_owned()),
         kind => (Severity::Neutral, format::label(kind.as_str())),
     }

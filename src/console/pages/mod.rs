@@ -8,6 +8,8 @@ pub(crate) mod bulk_resend;
 mod chains;
 pub(crate) mod clients;
 pub(crate) mod content;
+mod copies;
+mod counted;
 mod deliveries;
 pub(crate) mod export;
 mod filter;

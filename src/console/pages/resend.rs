@@ -3,7 +3,7 @@
 //! Each form has its own idempotency key, so submitting it twice sends only one copy. It also names the newest copy
 //! that existed when it was shown, so two operators who answer the same complaint do not both send one.
 
-use std::collections::BTreeMap;
+use std::collections::HashSet;
 
 use http::StatusCode;
 use maud::{Html, html};
@@ -18,7 +18,7 @@ use postrider_operations::{
 };
 use postrider_store::MessageStatus;
 
-use super::content;
+use super::{content, copies::destination};
 use crate::{
     error::PageError,
     format::{self, Severity, dl_item},
@@ -51,6 +51,8 @@ struct ResendForm<'a> {
     /// The message that is sent again.
     first: MessageStatus,
     copies: Copies,
+    /// The other copies of its original, oldest first.
+    earlier_copies: Vec<MessageStatus>,
     /// The newest message of its family.
     newest: MessageId,
     /// The recipient that is selected; `None` for all.
@@ -142,6 +144,7 @@ async fn page(context: &PageContext, mut form_error: Option<FormError>) -> Resul
     // Read this before the copies that the form shows, so that one which is made in between does not count as seen.
     let newest = context.store().outbox.copy_links(&[first.id]).await?.newest_of_family(first.id);
     let copies = operator.statuses.copies(&[&first]).await?;
+    let earlier_copies = operator.statuses.family_of(first.id, &copies).await?;
     let summary = context.outbox().summaries(&[first.id]).await?.remove(&first.id);
     let mut subject = summary.and_then(|summary| summary.subject).unwrap_or_default();
     let mut later_emails = Vec::new();
@@ -171,6 +174,7 @@ async fn page(context: &PageContext, mut form_error: Option<FormError>) -> Resul
         context,
         first,
         copies,
+        earlier_copies,
         newest,
         selected,
         subject,
@@ -402,18 +406,7 @@ impl ResendForm<'_> {
         }
     }
 
-    /// The latest copy of each recipient, with the recipients that it was sent for.
-    fn earlier_copies(&self) -> BTreeMap<MessageId, Vec<&str>> {
-        let mut copies = BTreeMap::<MessageId, Vec<&str>>::new();
-        for (address, index) in self.first.recipients.iter().zip(0..) {
-            if let Some(copy) = self.copies.latest(self.first.id, RecipientIndex(index)) {
-                copies.entry(copy).or_default().push(address.as_str());
-            }
-        }
-        copies
-    }
-
-    /// The recipients who may have the email or a copy of it, or are about to get one.
+    /// The addresses that may have the email or a copy of it, or are about to get one.
     fn possibly_reached(&self) -> Vec<String> {
         let results = self.copies.result(&self.first).recipients;
         let by_first = status::possibly_reached(&self.first);
@@ -427,7 +420,11 @@ impl ResendForm<'_> {
                 addresses.push(address.as_str().to_owned());
             }
         }
-        addresses.dedup();
+        let of_copies = self.earlier_copies.iter().flat_map(|copy| &copy.recipients);
+        let may_have_copy = of_copies.filter(|address| self.copies.any_standing_at(self.first.id, address).is_some());
+        addresses.extend(may_have_copy.map(|address| address.as_str().to_owned()));
+        let mut seen = HashSet::new();
+        addresses.retain(|address| seen.insert(address.clone()));
         addresses
     }
 
@@ -444,11 +441,13 @@ impl ResendForm<'_> {
             @if self.first.delivery_events.iter().any(|recorded| recorded.event.is_dropped_for_complaint()) {
                 p.notice.warning { "The provider has dropped it, since a recipient has marked an earlier email as spam." }
             }
-            @for (copy, addresses) in self.earlier_copies() {
+            @if self.copies.is_canceled_by_application(&self.first) {
+                p.notice.warning { "Its application has canceled the email." }
+            }
+            @for copy in &self.earlier_copies {
                 p.notice.warning {
-                    "It was already sent again " (format::age(copy.time(), self.context.now)) " ago"
-                    @if addresses.len() < self.first.recipients.len() { " for " (addresses.join(", ")) }
-                    ", as " (format::message_link(&copy.to_string())) "."
+                    "It was already sent again " (format::age(copy.accepted_at, self.context.now)) " ago, "
+                    (destination(self.context, copy, &self.copies)) "."
                 }
             }
             @for (address, id) in &self.later_emails {

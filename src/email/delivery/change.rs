@@ -142,7 +142,8 @@ impl StoredMessage {
     /// Changes the message as the event demands. Fails if the event does not apply.
     ///
     /// The message may have changed even then, so the caller always writes the difference. A round whose lease is lost
-    /// adds late outcomes. A reclaim, a confirmation and a release first apply the reports.
+    /// adds late outcomes. A reclaim, a confirmation and a release first apply the reports. An application's cancellation
+    /// is recorded even if it comes too late.
     pub fn apply(&mut self, event: Event<'_>, now: OffsetDateTime) -> Result<(), Unchanged> {
         match event {
             Event::RoundEnded(settlement) => self.end_round(settlement, now),
@@ -152,7 +153,8 @@ impl StoredMessage {
             Event::Reported(partial) => self.settle_reports(partial, now),
             Event::ReportWithheld => self.list_open_recipients(),
             Event::Confirmed(text) => self.confirm(text, now),
-            Event::Canceled(by) => self.cancel(by, now),
+            Event::Canceled(Canceler::Application) => self.cancel_as_application(now),
+            Event::Canceled(Canceler::Operator) => self.cancel_as_operator(now),
             Event::AutomaticCopyCanceled => self.cancel_automatic_copy(now),
             Event::Copied(recipients) => self.give_way(recipients, now),
             Event::FirstArrived(recipients) => self.spare(recipients, now),
@@ -171,22 +173,44 @@ impl StoredMessage {
     /// | waits or has failed | `CANCELED` | `CANCELED` |
     /// | the same, and a recipient was accepted | `SUCCESS_SENT` | `SUCCESS_SENT` |
     /// | the same, and a reply was lost | `FAILED_OUTCOME_UNKNOWN`, and no retry is possible | as without the loss |
-    /// | has the status `FAILED_OUTCOME_UNKNOWN` | no change | as without the loss |
+    /// | has the status `FAILED_OUTCOME_UNKNOWN` | that status, and no retry is possible | as without the loss |
     /// | is being sent | the running attempt is the last; if it leaves a recipient open, the first column applies | the same |
-    fn cancel(&mut self, by: Canceler, now: OffsetDateTime) -> Result<(), Unchanged> {
-        let is_by_application = by == Canceler::Application;
+    /// | is finished | its status stays | no change |
+    ///
+    /// The application's cancellation is always on record, since it also rules out copies.
+    fn cancel_as_application(&mut self, now: OffsetDateTime) -> Result<(), Unchanged> {
+        let status = self.row.status;
+        if status.is_finished() {
+            self.rule_out_further_tries(now);
+            return Err(Unchanged::Finished);
+        }
+        self.row.cancel_requested = true;
+        match status {
+            Status::InProcess | Status::FailedOutcomeUnknown => self.rule_out_further_tries(now),
+            _ if self.row.unknown_since.is_some() => {
+                self.end_canceled(Status::FailedOutcomeUnknown, CancelCause::Application, now);
+            }
+            _ => self.finish_canceled(CancelCause::Application, now),
+        }
+        if status == Status::FailedOutcomeUnknown { Err(Unchanged::MayHaveArrived) } else { Ok(()) }
+    }
+
+    fn cancel_as_operator(&mut self, now: OffsetDateTime) -> Result<(), Unchanged> {
         match self.row.status {
             status if status.is_finished() => return Err(Unchanged::Finished),
-            Status::FailedOutcomeUnknown if is_by_application => return Err(Unchanged::MayHaveArrived),
             Status::InProcess => {}
-            _ if is_by_application && self.row.unknown_since.is_some() => {
-                self.end_canceled(Status::FailedOutcomeUnknown, CancelCause::Closed, now);
-            }
             status if status.is_failed() => self.finish_canceled(CancelCause::Closed, now),
             _ => self.finish_canceled(self.cause_while_queued(), now),
         }
         self.row.cancel_requested = true;
         Ok(())
+    }
+
+    fn rule_out_further_tries(&mut self, now: OffsetDateTime) {
+        if !self.history().is_canceled_by_application() {
+            let detail = Some("by its application, which wants no further try".to_owned());
+            self.add(HistoryEntry { detail, ..canceled(CancelCause::ApplicationTooLate, now) });
+        }
     }
 
     /// A failed message is canceled once each recipient is accepted or has a copy, so that no retry sends it too.

@@ -73,6 +73,10 @@ named_enum! {
         Replaced = "REPLACED",
         /// Only its automatic copy was canceled, before that was made.
         AutomaticCopy = "AUTOMATIC_COPY",
+        /// Its application has ended it.
+        Application = "APPLICATION",
+        /// Its application has canceled it after it had ended, or during an attempt. That leaves its status as it is.
+        ApplicationTooLate = "APPLICATION_TOO_LATE",
     }
 }
 
@@ -148,9 +152,10 @@ impl HistoryEntry {
         self.kind == HistoryKind::LateOutcome && self.code.as_deref() == Some(Self::REPORTED)
     }
 
-    /// Whether the message itself was canceled, and not only its automatic copy.
+    /// Whether a cancellation has ended the message itself, and not only what might follow it.
     pub fn is_cancellation(&self) -> bool {
-        self.kind == HistoryKind::Canceled && self.cancel_cause != Some(CancelCause::AutomaticCopy)
+        self.kind == HistoryKind::Canceled
+            && !matches!(self.cancel_cause, Some(CancelCause::AutomaticCopy | CancelCause::ApplicationTooLate))
     }
 
     pub fn verdict_for(&self, recipient: RecipientIndex) -> Option<&Verdict> {

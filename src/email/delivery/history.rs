@@ -5,7 +5,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use super::{
-    DeliveryEvent, HistoryEntry, HistoryKind, OutcomeClass, ProviderName, Reach, RecordedEvent, Verdict,
+    CancelCause, DeliveryEvent, HistoryEntry, HistoryKind, OutcomeClass, ProviderName, Reach, RecordedEvent, Verdict,
     attribution::{StoredAttempt, attempts},
     reach::{Proof, RecipientHistory},
 };
@@ -96,6 +96,12 @@ impl<'a> History<'a> {
         providers.dedup();
         providers.retain(|provider| !self.at(provider).any(|entry| entry.code.as_deref().is_some_and(is_own_answer)));
         providers
+    }
+
+    /// Whether its application has canceled it. Only an operator who names its ID may then send it again.
+    pub fn is_canceled_by_application(self) -> bool {
+        let mut causes = self.entries.iter().filter_map(|entry| entry.cancel_cause);
+        causes.any(|cause| matches!(cause, CancelCause::Application | CancelCause::ApplicationTooLate))
     }
 
     /// Changes whenever anything but an attempt happens to the message, such as a retry or a cancellation.

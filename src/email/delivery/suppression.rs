@@ -35,6 +35,13 @@ impl DeliveryEvent {
     }
 }
 
+impl Verdict {
+    /// Why the recipient was on the suppression list. `None` for any other verdict, and after an erasure.
+    pub fn suppression_reason(&self) -> Option<SuppressionReason> {
+        SuppressionReason::ALL.into_iter().find(|reason| *self == suppressed_verdict(*reason))
+    }
+}
+
 /// An address that gets no email.
 #[derive(Clone, PartialEq, Eq)]
 pub struct SuppressionEntry {

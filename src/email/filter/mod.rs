@@ -502,10 +502,17 @@ impl Filter {
             || matches!(self.delivery, Some(Unreported | Delayed | Bounced | Blocked))
     }
 
-    /// Whether it asks for old messages, and does not say whether that means scheduled ones too. A reminder for next
-    /// week may have been accepted long ago.
+    /// Whether a cancellation must ask if scheduled messages are meant too. Who cancels a concert or a person's emails
+    /// means them. Who clears a backlog may forget the reminders for next week, which may have been accepted long ago.
     pub fn is_unclear_about_scheduled(&self) -> bool {
-        self.accepted_before.is_some() && self.scheduled.is_none()
+        let names_due_time = self.due_after.is_some() || self.due_before.is_some();
+        let means_scheduled = (self.names_occasion() || names_due_time) && self.accepted_before.is_none();
+        self.scheduled.is_none() && !means_scheduled
+    }
+
+    /// Whether it selects the emails of one occasion or person, and not just a backlog.
+    pub fn names_occasion(&self) -> bool {
+        self.tag.is_some() || self.recipient.is_some() || self.correlation_id.is_some()
     }
 
     /// The statuses that it matches, and for which `is_eligible` holds.
@@ -581,6 +588,29 @@ mod tests {
     use time::macros::datetime;
 
     use super::*;
+
+    #[test]
+    fn a_cancellation_asks_about_scheduled_messages_unless_its_filter_means_them() {
+        for (conditions, is_unclear) in [
+            ("", true),
+            ("client=shop status=NOT_YET_SENT priority=BULK", true),
+            ("subject=reminder", true),
+            ("tag=concert-7", false),
+            ("recipient=ada@example.org", false),
+            ("correlation_id=7", false),
+            ("due_after=1h", false),
+            ("due_before=1h", false),
+            ("tag=concert-7 accepted_before=1h", true),
+            ("accepted_before=1h scheduled=INCLUDED", false),
+            ("client=shop scheduled=EXCLUDED", false),
+        ] {
+            let mut filter = Filter::default();
+            for (name, value) in conditions.split(' ').filter_map(|condition| condition.split_once('=')) {
+                (Condition::named(name).unwrap().read)(&mut filter, value, datetime!(2026-12-24 00:00 UTC)).unwrap();
+            }
+            assert_eq!(filter.is_unclear_about_scheduled(), is_unclear, "{conditions}");
+        }
+    }
 
     #[test]
     fn each_condition_reads_what_it_writes_and_sets_no_other() {

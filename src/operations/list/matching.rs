@@ -88,8 +88,12 @@ impl<'a> Comparison<'a> {
 
     /// Whether somebody has canceled the email for this recipient on purpose, or the copy that decides.
     pub(super) fn is_canceled_for(&self, index: usize) -> bool {
-        if self.result.recipients.get(index).is_some_and(|one| one.copy.as_ref().is_some_and(|copy| copy.is_closed)) {
-            return true;
+        if let Some(overall) = self.result.recipients.get(index) {
+            let is_unwanted =
+                overall.result == EmailResult::NotArrived && self.message.history().is_canceled_by_application();
+            if is_unwanted || overall.copy.as_ref().is_some_and(|copy| copy.is_closed) {
+                return true;
+            }
         }
         let is_left_out = self.recipients.get(index).is_some_and(|recipient| is_unsent(self.message, recipient));
         let is_canceled = self.message.status == Status::Canceled || (is_left_out && was_canceled(self.message));

@@ -42,6 +42,8 @@ pub struct ListRow {
     pub(crate) revisions: BTreeMap<MessageId, usize>,
     /// Whether it was canceled on purpose for the recipient who decides.
     pub(crate) is_canceled: bool,
+    /// Whether its application has canceled it or its original.
+    pub(crate) is_canceled_by_application: bool,
     /// Whether the row stands for its copies too, as in a list by result.
     pub is_by_result: bool,
     /// The worst among the latest delivery events of the recipients that the list selects.
@@ -76,6 +78,9 @@ impl ListRow {
         copies: &Copies,
     ) -> Option<Self> {
         let filter = &query.filter;
+        if filter.lists_emails_once && copies.is_extra(status.id) {
+            return None;
+        }
         let result = copies.result(&status);
         let named = named_recipient(&status, query);
         let comparison = Comparison::new(&status, &result, copies.links(), filter, named);
@@ -124,6 +129,7 @@ impl ListRow {
         let (delivery, is_partly_reported) = comparison.worst_event();
         let row = Self {
             is_canceled,
+            is_canceled_by_application: copies.is_canceled_by_application(&status),
             delivery: delivery.cloned(),
             is_partly_reported,
             result: Some(result),
@@ -158,6 +164,7 @@ impl ListRow {
             family: BTreeSet::new(),
             revisions: BTreeMap::new(),
             is_canceled: false,
+            is_canceled_by_application: false,
             is_by_result: false,
             delivery: None,
             is_partly_reported: false,

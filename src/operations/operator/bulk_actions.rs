@@ -11,14 +11,7 @@ use postrider_primitives::{boxed, plural::counted};
 use postrider_store::{Actor, AuditAction, Change, Filter, Mode, RetryOptions};
 use uuid::Uuid;
 
-use super::{
-    Error, Operator, Selection,
-    audit::counts,
-    selection::{BATCH_SIZE, SelectedMessages, batch_size},
-};
-
-/// How many of the messages that an action changes are named.
-const MAX_PREVIEWED: usize = 50_000;
+use super::{Error, Operator, Selection, audit::counts, selection::SelectedMessages};
 
 /// A request to retry, cancel, confirm or release.
 pub struct BulkRequest {
@@ -28,8 +21,9 @@ pub struct BulkRequest {
     pub include_outcome_unknown: bool,
     /// Whether the IDs are a page of a list. Even a single one is then not an operator's choice of that message.
     pub is_from_list: bool,
-    /// The maximum number of messages to change. More messages can start to match the filter during the action.
-    pub limit: Option<u64>,
+    /// The messages that a dry run has counted, and that the operator has confirmed. The action then takes these, whether
+    /// they still match or not, and no others.
+    pub previewed: Option<Vec<MessageId>>,
 }
 
 /// How many messages a request has changed, or would change.
@@ -44,16 +38,14 @@ pub struct BulkCounts {
     pub too_old: u64,
     /// How many messages a filter by subject has left out, because it could not compare them.
     pub uncompared_subjects: u64,
-    /// The first of the messages that it has changed or would change, for a preview.
+    /// The messages that it has changed or would change.
     pub changed: Vec<MessageId>,
 }
 
 impl BulkCounts {
     /// Notes a message for the preview.
     pub(super) fn note_changed(&mut self, id: Uuid) {
-        if self.changed.len() < MAX_PREVIEWED {
-            self.changed.extend(MessageId::from_uuid(id).ok());
-        }
+        self.changed.extend(MessageId::from_uuid(id).ok());
     }
 
     pub(super) fn add(&mut self, id: Uuid) {
@@ -72,7 +64,7 @@ pub struct SkippedMessage {
 
 impl BulkRequest {
     pub fn new(selection: Selection) -> Self {
-        Self { selection, dry_run: false, include_outcome_unknown: false, is_from_list: false, limit: None }
+        Self { selection, dry_run: false, include_outcome_unknown: false, is_from_list: false, previewed: None }
     }
 
     pub fn is_preview_of_ids(&self) -> bool {
@@ -89,8 +81,8 @@ impl Operator {
     #[boxed]
     pub async fn retry(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Error> {
         let retry = self.retry_options(&request);
-        let (selected, mut target) = self.select(request.selection, delivery::Status::is_failed).await?;
-        if request.dry_run {
+        let (selected, mut target) = self.select(request, delivery::Status::is_failed).await?;
+        if retry.mode == Mode::DryRun {
             return self.retry_selected(selected, retry).await;
         }
         if retry.include_outcome_unknown {
@@ -102,15 +94,9 @@ impl Operator {
     }
 
     fn retry_options(&self, request: &BulkRequest) -> RetryOptions {
-        let BulkRequest { ref selection, include_outcome_unknown, is_from_list, limit, .. } = *request;
+        let BulkRequest { ref selection, include_outcome_unknown, is_from_list, .. } = *request;
         let include_too_old = !is_from_list && matches!(selection, Selection::Ids(ids) if ids.len() == 1);
-        RetryOptions {
-            include_outcome_unknown,
-            include_too_old,
-            longest_wait: self.longest_wait,
-            mode: request.mode(),
-            limit,
-        }
+        RetryOptions { include_outcome_unknown, include_too_old, longest_wait: self.longest_wait, mode: request.mode() }
     }
 
     /// The messages that a request names by ID and that cannot be retried, each with the cause.
@@ -118,21 +104,16 @@ impl Operator {
     pub async fn not_retryable(&self, request: &BulkRequest) -> Result<Vec<SkippedMessage>, Error> {
         let Selection::Ids(ids) = &request.selection else { return Ok(Vec::new()) };
         let own_ids = self.without_aliases(ids).await?;
-        let dry_run = RetryOptions { mode: Mode::DryRun, limit: None, ..self.retry_options(request) };
+        let dry_run = RetryOptions { mode: Mode::DryRun, ..self.retry_options(request) };
         let changes = self.store.outbox.retry(&own_ids, dry_run).await?;
         Ok(skipped_messages(ids, &own_ids, &changes, why_not_retried))
     }
 
     async fn retry_selected(&self, mut selected: SelectedMessages, retry: RetryOptions) -> Result<BulkCounts, Error> {
-        let RetryOptions { include_outcome_unknown, mode, limit, .. } = retry;
+        let RetryOptions { include_outcome_unknown, mode, .. } = retry;
         let mut total = BulkCounts::default();
-        // The store enforces the limit. Shrinking the batch would not be exact, because a batch may hold messages that
-        // cannot be retried.
-        while limit != Some(total.messages)
-            && let Some(ids) = self.next_batch(&mut selected, BATCH_SIZE, &mut total).await?
-        {
-            let limit = limit.map(|limit| limit - total.messages);
-            for change in self.store.outbox.retry(&ids, RetryOptions { limit, ..retry }).await? {
+        while let Some(ids) = self.next_batch(&mut selected, &mut total).await? {
+            for change in self.store.outbox.retry(&ids, retry).await? {
                 if change.is_applied() {
                     total.add(change.id);
                 }
@@ -153,51 +134,64 @@ impl Operator {
     #[boxed]
     pub async fn cancel(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Error> {
         let mode = request.mode();
-        let BulkRequest { selection, dry_run, limit, .. } = request;
-        self.refuse_unclear_schedule(&selection).await?;
-        // These come first. Otherwise a copy could be made after the waiting ones were canceled.
-        let awaiting = match &selection {
-            Selection::Filter(filter) => filter.awaiting_copy(),
-            Selection::Ids(_) => None,
-        };
-        let is_sent = |status| status == delivery::Status::SuccessSent;
-        let awaiting = awaiting.map_or(SelectedMessages::Nothing, |filter| SelectedMessages::matching(filter, is_sent));
-        let (unfinished, target) = self.select(selection, |status| !status.is_finished()).await?;
-        if dry_run {
-            return self.cancel_selected([awaiting, unfinished], None, mode, None).await;
+        let mut awaiting = SelectedMessages::Nothing;
+        if let (Selection::Filter(filter), None) = (&request.selection, &request.previewed) {
+            self.refuse_unclear_schedule(filter).await?;
+            // These come first. Otherwise a copy could be made after the waiting ones were canceled.
+            if let Some(filter) = filter.awaiting_copy() {
+                awaiting = SelectedMessages::matching(filter, |status| status == delivery::Status::SuccessSent);
+            }
+        }
+        let (unfinished, target) = self.select(request, |status| !status.is_finished()).await?;
+        if mode == Mode::DryRun {
+            return self.cancel_selected([awaiting, unfinished], None, mode).await;
         }
         let entry = self.begin_audit(actor, AuditAction::CancelMessages, target).await?;
-        let canceled = self.cancel_selected([awaiting, unfinished], None, mode, limit).await;
+        let canceled = self.cancel_selected([awaiting, unfinished], None, mode).await;
         if let Ok(total) = &canceled {
             tracing::info!(count = total.messages, "messages were canceled");
         }
         entry.close(canceled, describe_canceled).await
     }
 
-    /// Cancels messages of one client as that application does, so without an audit entry. Those of others do not count.
+    /// Cancels messages of one client as that application does. Those of others do not count.
     #[boxed]
-    pub async fn cancel_own(&self, client: &ClientId, request: BulkRequest) -> Result<BulkCounts, Error> {
+    pub async fn cancel_own(
+        &self,
+        actor: &Actor,
+        client: &ClientId,
+        mut request: BulkRequest,
+    ) -> Result<BulkCounts, Error> {
         let mode = request.mode();
-        let mut selection = request.selection;
-        if let Selection::Filter(filter) = &mut selection {
+        let mut finished = SelectedMessages::Nothing;
+        if let Selection::Filter(filter) = &mut request.selection {
             filter.client = Some(client.clone());
+            self.refuse_unclear_schedule(filter).await?;
+            // Who clears a backlog does not mean last week's bounced invoices, which support may still send again.
+            if filter.names_occasion() {
+                finished = SelectedMessages::matching(Filter::clone(filter), delivery::Status::is_finished);
+            }
         }
-        self.refuse_unclear_schedule(&selection).await?;
-        let (unfinished, _) = self.select(selection, |status| !status.is_finished()).await?;
-        self.cancel_selected([unfinished], Some(client), mode, None).await
+        let (unfinished, target) = self.select(request, |status| !status.is_finished()).await?;
+        if mode == Mode::DryRun {
+            return self.cancel_selected([unfinished], Some(client), mode).await;
+        }
+        let entry = self.begin_audit(actor, AuditAction::CancelMessages, target).await?;
+        // The finished ones come last, since they take longer to find, and none of them is about to leave.
+        let canceled = self.cancel_selected([unfinished, finished], Some(client), mode).await;
+        entry.close(canceled, describe_canceled).await
     }
 
-    async fn refuse_unclear_schedule(&self, selection: &Selection) -> Result<(), Error> {
-        if let Selection::Filter(filter) = selection
-            && filter.is_unclear_about_scheduled()
+    async fn refuse_unclear_schedule(&self, filter: &Filter) -> Result<(), Error> {
+        if filter.is_unclear_about_scheduled()
             && let scheduled @ 1.. = self.count_scheduled(filter).await?
         {
             let cause = format!(
-                "also selects {} scheduled for later; nothing was canceled; say whether scheduled messages are left out \
-                 (--scheduled excluded) or canceled too (--scheduled included)",
+                "is needed, since the filter also selects {} scheduled for later; nothing was canceled; say whether \
+                 scheduled messages are left out (--scheduled excluded) or canceled too (--scheduled included)",
                 counted(scheduled, "message that is", "messages that are")
             );
-            return Err(Error::invalid("selection.filter.accepted_before", cause));
+            return Err(Error::invalid("selection.filter.scheduled", cause));
         }
         Ok(())
     }
@@ -212,7 +206,7 @@ impl Operator {
             return Ok(0);
         }
         let selected = SelectedMessages::matching(Filter { statuses, ..scheduled }, delivery::Status::is_queued);
-        Ok(self.cancel_selected([selected], None, Mode::DryRun, None).await?.messages)
+        Ok(self.cancel_selected([selected], None, Mode::DryRun).await?.messages)
     }
 
     /// Cancels them as their `owner` does, or else as an operator.
@@ -221,11 +215,10 @@ impl Operator {
         selections: [SelectedMessages; N],
         owner: Option<&ClientId>,
         mode: Mode,
-        limit: Option<u64>,
     ) -> Result<BulkCounts, Error> {
         let mut total = BulkCounts::default();
         for mut selected in selections {
-            while let Some(ids) = self.next_batch(&mut selected, batch_size(limit, total.messages), &mut total).await? {
+            while let Some(ids) = self.next_batch(&mut selected, &mut total).await? {
                 let canceled = match owner {
                     Some(client) => self.store.outbox.cancel_own(&ids, client, mode).await?,
                     None => self.store.outbox.cancel_many(&ids, mode).await?,

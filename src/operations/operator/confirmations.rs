@@ -5,9 +5,8 @@ use postrider_primitives::boxed;
 use postrider_store::{Actor, AuditAction, Change, Mode};
 
 use super::{
-    BulkCounts, BulkRequest, Error, Operator, Selection, SkippedMessage,
-    bulk_actions::skipped_messages,
-    selection::{SelectedMessages, batch_size},
+    BulkCounts, BulkRequest, Error, Operator, Selection, SkippedMessage, bulk_actions::skipped_messages,
+    selection::SelectedMessages,
 };
 
 pub const MAX_NOTE_CHARS: usize = 200;
@@ -18,9 +17,10 @@ impl Operator {
     #[boxed]
     pub async fn confirm(&self, actor: &Actor, request: BulkRequest, note: &str) -> Result<BulkCounts, Error> {
         let note = read_note(note)?;
-        let (selected, mut target) = self.select(request.selection, is_confirmed_by_filter).await?;
-        if request.dry_run {
-            return self.confirm_selected(selected, "", Mode::DryRun, None).await;
+        let mode = request.mode();
+        let (selected, mut target) = self.select(request, is_confirmed_by_filter).await?;
+        if mode == Mode::DryRun {
+            return self.confirm_selected(selected, "", mode).await;
         }
         let mut detail = format!("{} says that it was sent", actor.client);
         if !note.is_empty() {
@@ -30,7 +30,7 @@ impl Operator {
             target.terms = Some(format!("{terms}note {note}"));
         }
         let entry = self.begin_audit(actor, AuditAction::ConfirmMessages, target).await?;
-        let confirmed = self.confirm_selected(selected, &detail, Mode::Write, request.limit).await;
+        let confirmed = self.confirm_selected(selected, &detail, mode).await;
         if let Ok(total) = &confirmed {
             tracing::info!(count = total.messages, "messages were confirmed as sent");
             self.backlog.clear();
@@ -53,10 +53,9 @@ impl Operator {
         mut selected: SelectedMessages,
         detail: &str,
         mode: Mode,
-        limit: Option<u64>,
     ) -> Result<BulkCounts, Error> {
         let mut total = BulkCounts::default();
-        while let Some(ids) = self.next_batch(&mut selected, batch_size(limit, total.messages), &mut total).await? {
+        while let Some(ids) = self.next_batch(&mut selected, &mut total).await? {
             let changes = self.store.outbox.confirm(&ids, detail, mode).await?;
             changes.iter().filter(|change| change.is_applied()).for_each(|change| total.add(change.id));
         }

@@ -55,7 +55,6 @@ impl Operator {
             counts.add(ids.iter().rev().map(|id| summaries.remove(id).and_then(|one| one.subject).unwrap_or_default()));
             rest = &rest[ids.len()..];
         }
-        counts.is_partial |= (preview.changed.len() as u64) < preview.messages;
         Ok(counts)
     }
 

@@ -21,6 +21,7 @@ pub mod input;
 mod messages;
 mod modes;
 mod not_arrived;
+mod preview;
 mod problems;
 mod provider_tests;
 mod provider_usage;
@@ -58,6 +59,7 @@ pub use export::{ExportPage, ExportPosition, INCOMPLETE_EXPORT, csv_file};
 pub use messages::MessageContent;
 pub use modes::LaneName;
 pub use not_arrived::NotArrivedCounts;
+pub use preview::{MAX_LISTED_MESSAGES, left_for_next_time};
 pub use provider_tests::ProviderTest;
 pub use provider_usage::{BackupForecast, ProviderUsage};
 pub use resend::{

@@ -2,34 +2,28 @@
 
 use postrider_email::delivery::{Status, Unchanged};
 use postrider_primitives::boxed;
-use postrider_store::{Actor, AuditAction, Filter, Mode, ReleaseOptions};
+use postrider_store::{Actor, AuditAction, Mode, ReleaseOptions};
 
-use super::{
-    BulkCounts, BulkRequest, Error, Operator, Selection,
-    audit::counts,
-    selection::{SelectedMessages, batch_size},
-};
+use super::{BulkCounts, BulkRequest, Error, Operator, Selection, audit::counts, selection::SelectedMessages};
 
 impl Operator {
     /// Lets the held messages of a selection be sent. A dry run only counts them.
     #[boxed]
-    pub async fn release(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Error> {
-        let mode = request.mode();
-        let BulkRequest { selection, dry_run, include_outcome_unknown, limit, .. } = request;
-        let selection = match selection {
-            Selection::Filter(filter) => Selection::Filter(Filter { is_held: true, ..*filter }.into()),
-            ids => ids,
-        };
-        let (selected, mut target) = self.select(selection, Status::is_queued).await?;
-        let options = ReleaseOptions { include_outcome_unknown, mode };
+    pub async fn release(&self, actor: &Actor, mut request: BulkRequest) -> Result<BulkCounts, Error> {
+        let BulkRequest { dry_run, include_outcome_unknown, .. } = request;
+        let options = ReleaseOptions { include_outcome_unknown, mode: request.mode() };
+        if let Selection::Filter(filter) = &mut request.selection {
+            filter.is_held = true;
+        }
+        let (selected, mut target) = self.select(request, Status::is_queued).await?;
         if dry_run {
-            return self.release_selected(selected, options, None).await;
+            return self.release_selected(selected, options).await;
         }
         if include_outcome_unknown {
             target.description += ", including unknown outcomes";
         }
         let entry = self.begin_audit(actor, AuditAction::ReleaseRestoredMessages, target).await?;
-        let released = self.release_selected(selected, options, limit).await;
+        let released = self.release_selected(selected, options).await;
         if let Ok(total) = &released {
             tracing::info!(messages = total.messages, "the messages of a restored database were released");
         }
@@ -40,12 +34,9 @@ impl Operator {
         &self,
         mut selected: SelectedMessages,
         options: ReleaseOptions,
-        limit: Option<u64>,
     ) -> Result<BulkCounts, Error> {
         let mut total = BulkCounts::default();
-        while let Some(ids) =
-            self.next_batch(&mut selected, batch_size(limit, total.messages + total.too_old), &mut total).await?
-        {
+        while let Some(ids) = self.next_batch(&mut selected, &mut total).await? {
             for change in self.store.outbox.release_held(&ids, options).await? {
                 match change.skipped_for() {
                     None if change.message.is_too_old(change.now) => {

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use postrider_email::{delivery, message::MessageId};
 use postrider_store::{AuditTarget, Filter, ListQuery, PageCursor};
 
-use super::{BulkCounts, Error, Operator, audit::target};
+use super::{BulkCounts, BulkRequest, Error, Operator, audit::target};
 use crate::list::{self, Detail};
 
-/// How many of the messages that match a filter are handled in one batch.
-pub(super) const BATCH_SIZE: usize = 1_000;
+/// How many messages are handled in one batch.
+const BATCH_SIZE: usize = 1_000;
 
 /// The messages that a request applies to.
 #[derive(Clone)]
@@ -27,40 +27,45 @@ pub(super) enum SelectedMessages {
 
 impl Operator {
     /// Replaces each alias (a second ID for a message) with the message's own ID, and describes the selection for the
-    /// audit log. A filter selects only messages with a status for which `is_eligible` holds.
+    /// audit log. A filter selects only messages with a status for which `is_eligible` holds. After a preview, its
+    /// messages take the place of the selection.
     pub(super) async fn select(
         &self,
-        selection: Selection,
+        request: BulkRequest,
         is_eligible: fn(delivery::Status) -> bool,
     ) -> Result<(SelectedMessages, AuditTarget), Error> {
-        match selection {
+        let (selected, target) = match request.selection {
             Selection::Ids(ids) => {
                 let ids = Vec::from_iter(BTreeSet::from_iter(self.without_aliases(&ids).await?));
                 let target = target::ids(&ids);
-                Ok((SelectedMessages::Ids(ids), target))
+                (SelectedMessages::Ids(ids), target)
             }
             Selection::Filter(filter) => {
                 let target = target::messages(&filter);
-                Ok((SelectedMessages::matching(*filter, is_eligible), target))
+                (SelectedMessages::matching(*filter, is_eligible), target)
             }
-        }
+        };
+        Ok((request.previewed.map_or(selected, SelectedMessages::Ids), target))
     }
 
-    /// Returns the next batch: all IDs of a selection by ID, or those of the next `size` rows of the list. Returns
-    /// `None` when no messages are left, or `size` is 0. Adds the subjects that it could not compare to `total`.
+    /// Returns the next batch, or `None` when no messages are left. Adds the subjects that it could not compare to
+    /// `total`.
     pub(super) async fn next_batch(
         &self,
         selected: &mut SelectedMessages,
-        size: usize,
         total: &mut BulkCounts,
     ) -> Result<Option<Vec<MessageId>>, Error> {
         match std::mem::replace(selected, SelectedMessages::Nothing) {
-            _ if size == 0 => Ok(None),
             SelectedMessages::Nothing => Ok(None),
-            SelectedMessages::Ids(ids) => Ok(Some(ids)),
+            SelectedMessages::Ids(mut ids) => {
+                if ids.len() > BATCH_SIZE {
+                    *selected = SelectedMessages::Ids(ids.split_off(BATCH_SIZE));
+                }
+                Ok(Some(ids))
+            }
             SelectedMessages::Matching { filter, is_eligible, from } => {
                 let query = ListQuery { filter: *filter, search: None };
-                let page = list::page(&self.store.outbox, &query, Detail::Ids, from, size).await?;
+                let page = list::page(&self.store.outbox, &query, Detail::Ids, from, BATCH_SIZE).await?;
                 total.uncompared_subjects += page.uncompared_subjects;
                 if page.next.is_some() {
                     *selected =
@@ -77,13 +82,5 @@ impl SelectedMessages {
     pub(super) fn matching(filter: Filter, is_eligible: fn(delivery::Status) -> bool) -> Self {
         let filter = filter.for_action(is_eligible);
         filter.map_or(Self::Nothing, |filter| Self::Matching { filter: filter.into(), is_eligible, from: None })
-    }
-}
-
-/// The size of the next batch; 0 once `changed` messages have reached the limit.
-pub(super) fn batch_size(limit: Option<u64>, changed: u64) -> usize {
-    match limit {
-        Some(limit) => limit.saturating_sub(changed).min(BATCH_SIZE as u64) as usize,
-        None => BATCH_SIZE,
     }
 }

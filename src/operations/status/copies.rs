@@ -21,6 +21,8 @@ pub struct Copies {
     results: HashMap<MessageId, Vec<RecipientEmailResult>>,
     /// For the same relatives, the revision that those results come from.
     revisions: HashMap<MessageId, usize>,
+    /// Those of them that their application has canceled.
+    canceled: HashSet<MessageId>,
     /// The recipients to whom `policy.resend_blocked` may still send a copy.
     awaiting: HashSet<(MessageId, RecipientIndex)>,
 }
@@ -71,6 +73,7 @@ impl Copies {
         }
         for copy in outbox.condensed_statuses(&ids).await?.into_iter().filter_map(|snapshot| snapshot.status.ok()) {
             copies.results.insert(copy.id, results_of_copy(&copy));
+            copies.canceled.extend(copy.history().is_canceled_by_application().then_some(copy.id));
             copies.revisions.insert(copy.id, copy.history().revision());
         }
         Ok(copies)
@@ -79,11 +82,6 @@ impl Copies {
     /// The result of one of the messages that these copies were read for.
     pub fn result(&self, message: &MessageStatus) -> MessageResult {
         decide(message, |recipient| self.later_copies(message, recipient))
-    }
-
-    /// The latest copy that takes the place of the message for this recipient.
-    pub fn latest(&self, message: MessageId, recipient: RecipientIndex) -> Option<MessageId> {
-        self.links.latest_copy(message, &[recipient])
     }
 
     /// The revisions of the message and its relatives. A copy that is decided from them is stored only while they last.
@@ -108,6 +106,27 @@ impl Copies {
             address: right_address(own_address, &copies).clone(),
             counting: at_right_address(own_address, copies),
         }
+    }
+
+    /// A copy in the family of the message that has reached this address, may have, or is on its way there. It may be an
+    /// extra one, or count for somebody else.
+    pub fn any_standing_at(&self, message: MessageId, address: &EmailAddress) -> Option<MessageId> {
+        let others = self.links.family(message).into_iter().filter(|copy| *copy != message);
+        let results = others.filter_map(|copy| self.results.get(&copy)).flatten();
+        let standing = results.filter(|one| one.result != EmailResult::NotArrived).filter_map(|one| one.copy.as_ref());
+        standing.filter(|copy| copy.address.key() == address.key()).map(|copy| copy.id).max()
+    }
+
+    /// Whether its application has canceled the message or its original. An operator may have sent a copy since, which
+    /// does not allow more of them.
+    pub fn is_canceled_by_application(&self, message: &MessageStatus) -> bool {
+        message.history().is_canceled_by_application()
+            || self.links.original_of(message.id).is_some_and(|original| self.canceled.contains(&original))
+    }
+
+    /// Whether this copy counts for nobody.
+    pub fn is_extra(&self, copy: MessageId) -> bool {
+        self.links.is_extra(copy)
     }
 
     /// The addresses at which kept messages have tried to reach this recipient before this copy.
@@ -166,6 +185,9 @@ pub(crate) fn blocking_bounce(
     if message.events.iter().any(|entry| entry.cancel_cause == Some(CancelCause::AutomaticCopy)) {
         return Err("an operator has canceled its copy");
     }
+    if message.history().is_canceled_by_application() {
+        return Err("its application has canceled it");
+    }
     let mut events = message.delivery_events.iter().filter(|recorded| recorded.recipient_index == Some(recipient));
     if events.any(|recorded| recorded.event.kind == DeliveryEventKind::Delivered) {
         return Err("it was reported as delivered");
@@ -193,7 +215,8 @@ fn is_other_address(address: &EmailAddress, other: &EmailAddress) -> bool {
 }
 
 fn results_of_copy(copy: &MessageStatus) -> Vec<RecipientEmailResult> {
-    let is_closed = copy.events.iter().any(|entry| entry.cancel_cause == Some(CancelCause::Closed));
+    let mut causes = copy.events.iter().filter_map(|entry| entry.cancel_cause);
+    let is_closed = causes.any(|cause| matches!(cause, CancelCause::Closed | CancelCause::Application));
     let all = own_results(copy).into_iter().zip(&copy.recipients).zip((0..).map(RecipientIndex));
     let results = all.map(|(((fate, result), address), recipient)| {
         let is_closed = is_closed && !copy.history().is_accepted(recipient);

@@ -1,21 +1,18 @@
-//! Names the last thing that has happened to an email for each recipient, and words its reason. Whether the recipient has
-//! the email is another question: a canceled one may have arrived. [`Reach`] answers that, and overrules the fate in the
-//! result.
+//! Names the last thing that has happened to an email for each recipient. Whether the recipient has the email is another
+//! question: a canceled one may have arrived. [`Reach`] answers that, and overrules the fate in the result.
 
 use postrider_email::{
-    delivery::{
-        BounceReason, DeliveryEvent, DeliveryEventKind, Doubt, EventCause, OutcomeClass, ProviderName, Reach,
-        RecipientState, Status, Verdict,
-    },
+    delivery::{DeliveryEvent, DeliveryEventKind, Doubt, OutcomeClass, ProviderName, Reach, RecipientState, Status},
     message::RecipientIndex,
 };
 use postrider_primitives::named_enum;
-use postrider_provider::events::bounce_of_reply;
-use postrider_store::{HistoryEntry, HistoryKind, MessageStatus};
+use postrider_store::{HistoryKind, MessageStatus};
 
-use super::{Recipient, has_expired, is_partly_sent, is_unsent, recipients, was_canceled, was_canceled_for_copy};
-
-const MAILBOX_FULL: &str = "the mailbox is full";
+use super::{
+    NotArrivedReason, Recipient, has_expired, is_partly_sent, is_unsent,
+    reason::{Reason, ended_by, event_reason, lost_reply_reason, unreported_reason},
+    recipients, was_canceled, was_canceled_for_copy,
+};
 
 const EXPIRED_IN_DOUBT: &str = "it expired after a server error, so it may have been sent";
 
@@ -48,6 +45,8 @@ pub struct RecipientFate {
     pub fate: Fate,
     /// Why the email has not arrived, in a few words without personal data. Empty if nothing has gone wrong.
     pub reason: &'static str,
+    /// The kind of that reason, if the email has not arrived.
+    pub(super) reason_kind: NotArrivedReason,
     pub provider: Option<ProviderName>,
     /// The code of the reply; empty without a reason.
     pub code: String,
@@ -114,7 +113,7 @@ pub fn recipient_fates(message: &MessageStatus) -> Vec<RecipientFate> {
             }
             // A cancellation does not change this status.
             None if status == Status::FailedOutcomeUnknown && was_canceled(message) => RecipientFate {
-                reason: lost_reply_reason(message, Fate::Canceled),
+                reason: lost_reply_reason(message, Fate::Canceled).text,
                 ..RecipientFate::unreported(message, Fate::OutcomeUnknown, recipient)
             },
             None => RecipientFate::unreported(message, Fate::of_status(status), recipient),
@@ -157,7 +156,7 @@ fn status_before_resend(message: &MessageStatus, recipient: &Recipient<'_>) -> S
 
 impl RecipientFate {
     fn reported(event: &DeliveryEvent) -> Self {
-        let reason = if event.kind.shows_delivery() { "" } else { event_reason(event) };
+        let reason = (!event.kind.shows_delivery()).then(|| event_reason(event));
         Self::new(Fate::of_event(event.kind), reason, Some(&event.provider), Some((&event.code, &event.detail)))
     }
 
@@ -167,77 +166,16 @@ impl RecipientFate {
         Self::new(fate, unreported_reason(message, fate, recipient), recipient.provider, reply)
     }
 
-    fn new(fate: Fate, reason: &'static str, provider: Option<&ProviderName>, reply: Option<(&str, &str)>) -> Self {
-        let (code, detail) = reply.filter(|_| !reason.is_empty()).unwrap_or_default();
-        Self { fate, reason, provider: provider.cloned(), code: code.to_owned(), detail: detail.to_owned() }
-    }
-}
-
-/// Why an email has bounced or is delayed.
-fn event_reason(event: &DeliveryEvent) -> &'static str {
-    match (event.cause, event.bounce) {
-        _ if event.is_dropped_for_complaint() => "the recipient has marked an earlier email as spam",
-        (Some(EventCause::Ip), _) => "the receiver objects to the provider's IP address",
-        (Some(EventCause::Authentication), _) => "the receiver objects to SPF, DKIM or DMARC",
-        (Some(EventCause::Account), _) => "the account at the provider has a problem",
-        (None, Some(bounce)) => bounce_reason(bounce.reason).unwrap_or("the receiving server did not take it"),
-        (None, None) => "the provider keeps trying",
-    }
-}
-
-pub(super) fn bounce_reason(reason: BounceReason) -> Option<&'static str> {
-    match reason {
-        BounceReason::NoSuchAddress => Some("the address does not exist"),
-        BounceReason::MailboxFull => Some(MAILBOX_FULL),
-        BounceReason::Blocked => Some("the receiving server blocks the sender"),
-        BounceReason::Content => Some("the receiving server refuses its content or size"),
-        BounceReason::Other => None,
-    }
-}
-
-pub(super) fn lost_reply_reason(message: &MessageStatus, fate: Fate) -> &'static str {
-    match fate {
-        Fate::Canceled if is_unknown_by_restore(message) => "it was canceled after a restore, so it may have been sent",
-        _ if is_unknown_by_restore(message) => "the database was restored, so it may have been sent",
-        Fate::Canceled => "it was canceled after a lost reply, so it may have been sent",
-        _ => "a reply was lost, so it may have been sent",
-    }
-}
-
-/// Whether its latest unknown outcome is that of a restore.
-fn is_unknown_by_restore(message: &MessageStatus) -> bool {
-    let latest = message.events.iter().rfind(|entry| entry.class == Some(OutcomeClass::OutcomeUnknown));
-    latest.is_some_and(HistoryEntry::is_restore)
-}
-
-fn is_mailbox_full(verdict: &Verdict) -> bool {
-    bounce_of_reply(&verdict.code, &verdict.detail, None).reason == BounceReason::MailboxFull
-}
-
-/// Why an email has not been sent to a recipient. The last verdict says it, unless something else has ended the email.
-fn unreported_reason(message: &MessageStatus, fate: Fate, recipient: &Recipient<'_>) -> &'static str {
-    match (fate, recipient.verdict.map(|verdict| verdict.class)) {
-        _ if recipient.verdict.is_some_and(Verdict::is_unread_answer) => {
-            "the gateway's answer was not understood, so it may have been sent"
+    fn new(fate: Fate, reason: Option<Reason>, provider: Option<&ProviderName>, reply: Option<(&str, &str)>) -> Self {
+        let (code, detail) = reply.filter(|_| reason.is_some()).unwrap_or_default();
+        let Reason { kind, text } = reason.unwrap_or(ended_by(fate).saying(""));
+        Self {
+            fate,
+            reason: text,
+            reason_kind: kind,
+            provider: provider.cloned(),
+            code: code.to_owned(),
+            detail: detail.to_owned(),
         }
-        (Fate::OutcomeUnknown, _) | (_, Some(OutcomeClass::OutcomeUnknown)) => lost_reply_reason(message, fate),
-        (Fate::Expired, _) => "it expired before it could be sent",
-        _ if recipient.is_suppressed() => "the address was on the suppression list",
-        (Fate::Canceled, Some(OutcomeClass::RecipientRejected)) => "it was canceled after the address was rejected",
-        (Fate::Canceled, Some(OutcomeClass::MessageRejected)) => "it was canceled after it was rejected",
-        (_, Some(OutcomeClass::RecipientRejected)) if recipient.verdict.is_some_and(is_mailbox_full) => MAILBOX_FULL,
-        (_, Some(OutcomeClass::RecipientRejected)) => "the address was rejected",
-        (_, Some(OutcomeClass::MessageRejected)) => "the email was rejected",
-        (Fate::Canceled, Some(_)) => "it was canceled after a failed attempt",
-        (Fate::Canceled, None) => "it was canceled before it was sent",
-        (Fate::Rejected | Fate::RetriesExhausted, None) => "no provider could send it",
-        (Fate::Rejected, Some(OutcomeClass::Declined)) => "no provider would take it",
-        (_, Some(OutcomeClass::Declined)) => "one provider declined it",
-        (_, Some(OutcomeClass::Deferred)) => "the provider deferred it",
-        (_, Some(OutcomeClass::Unavailable)) => "the provider was unavailable",
-        (_, Some(OutcomeClass::Throttled)) => "the provider throttled it",
-        (_, Some(OutcomeClass::QuotaUsedUp)) => "the provider's quota was used up",
-        (_, Some(OutcomeClass::Misconfigured)) => "the provider refused the account or the sender",
-        (_, Some(OutcomeClass::Accepted) | None) => "",
     }
 }

@@ -5,6 +5,7 @@ use postrider_email::{
     message::EmailAddress,
 };
 use postrider_store::{HISTORY_ENDS, HistoryEntry, HistoryKind, MessageStatus};
+use time::OffsetDateTime;
 
 /// One item in the history of a message.
 pub enum HistoryItem {
@@ -26,6 +27,16 @@ pub struct Recipient<'a> {
     pub is_confirmed: bool,
     /// The latest delivery event for this recipient, except those that would contradict its result.
     pub delivery: Option<&'a DeliveryEvent>,
+}
+
+impl HistoryItem {
+    /// Its place in time. For a delivery event, that is when it arrived.
+    pub fn time(&self) -> OffsetDateTime {
+        match self {
+            Self::Entry(entry) => entry.at,
+            Self::Delivery(recorded) => recorded.received_at,
+        }
+    }
 }
 
 impl Recipient<'_> {

@@ -9,6 +9,7 @@ mod headline;
 mod history;
 pub(crate) mod pending_reason;
 mod provider_answers;
+mod reason;
 mod result;
 mod summary;
 mod unsent;
@@ -36,6 +37,7 @@ pub(crate) use history::sending_provider;
 pub use history::{HistoryItem, Recipient, history, recipients};
 pub use postrider_email::delivery::EmailResult;
 pub(crate) use provider_answers::{ProviderAnswer, ProviderAnswers, WaitCause};
+pub use reason::NotArrivedReason;
 pub use result::{DecidingCopy, MessageResult, RecipientEmailResult};
 pub(crate) use result::{deciding_recipient, own_results};
 pub use summary::{Disclosure, describe_copies};
@@ -137,7 +139,16 @@ impl StatusLookup {
         if message.copy_of.is_none() {
             ids.extend(copies.links().family(message.id));
         }
-        let ids = Vec::from_iter(ids);
+        self.read_in_order(Vec::from_iter(ids)).await
+    }
+
+    /// All other copies of the message's original that are kept, oldest first.
+    #[boxed]
+    pub async fn family_of(&self, message: MessageId, copies: &Copies) -> Result<Vec<MessageStatus>, StoreError> {
+        self.read_in_order(copies.links().family(message).into_iter().filter(|id| *id != message).collect()).await
+    }
+
+    async fn read_in_order(&self, ids: Vec<MessageId>) -> Result<Vec<MessageStatus>, StoreError> {
         let mut found = if ids.is_empty() { FoundMessages::new() } else { self.read(&ids, None).await? };
         Ok(ids.iter().filter_map(|id| found.remove(id)?.ok()).collect())
     }

@@ -6,7 +6,7 @@ use postrider_email::{
 };
 use postrider_store::MessageStatus;
 
-use super::{Fate, fate::lost_reply_reason, recipient_fates, recipients};
+use super::{Fate, NotArrivedReason, reason::lost_reply_reason, recipient_fates, recipients};
 
 const KEY_REUSED: &str = "its idempotency key belongs to another email";
 
@@ -26,6 +26,8 @@ pub struct RecipientEmailResult {
     pub result: EmailResult,
     /// What has gone wrong, in a few words without personal data; empty if nothing has.
     pub reason: &'static str,
+    /// The kind of that reason. It is set exactly if the email has not arrived.
+    pub not_arrived_reason: Option<NotArrivedReason>,
     /// `None` if the message itself decides, or a copy that is not stored.
     pub copy: Option<DecidingCopy>,
 }
@@ -82,7 +84,7 @@ impl MessageResult {
 
 impl RecipientEmailResult {
     fn new(result: EmailResult, reason: &'static str) -> Self {
-        Self { result, reason, copy: None }
+        Self { result, reason, not_arrived_reason: None, copy: None }
     }
 
     pub(crate) fn copy_address(&self) -> Option<&EmailAddress> {
@@ -144,14 +146,15 @@ pub(crate) fn own_results(message: &MessageStatus) -> Vec<(Fate, RecipientEmailR
             (_, Reach::Maybe(doubt)) => (EmailResult::Unknown, doubt_reason(message, doubt, fate.fate)),
             (result, _) => (result, fate.reason),
         };
-        results.push((fate.fate, RecipientEmailResult::new(result, reason)));
+        let not_arrived_reason = (result == EmailResult::NotArrived).then_some(fate.reason_kind);
+        results.push((fate.fate, RecipientEmailResult { result, reason, not_arrived_reason, copy: None }));
     }
     results
 }
 
 fn doubt_reason(message: &MessageStatus, doubt: Doubt, fate: Fate) -> &'static str {
     match (doubt, fate) {
-        (Doubt::LostReply, _) => lost_reply_reason(message, fate),
+        (Doubt::LostReply, _) => lost_reply_reason(message, fate).text,
         (Doubt::ServerError, Fate::Canceled) => "it was canceled after a server error, so it may have been sent",
         (Doubt::ServerError, Fate::Bounced) => {
             "it bounced, but another attempt may have sent it despite a server error"

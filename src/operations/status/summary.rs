@@ -11,8 +11,8 @@ use postrider_primitives::{named_enum, rfc3339};
 use postrider_store::{HistoryEntry, HistoryKind, MessageStatus};
 
 use super::{
-    EmailResult, MessageResult, Recipient, fate::bounce_reason, is_resolved_failure, possibly_reached, recipient_fates,
-    recipients, was_canceled_for_copy,
+    EmailResult, MessageResult, Recipient, is_resolved_failure, possibly_reached, reason::bounce_reason,
+    recipient_fates, recipients, was_canceled_for_copy,
 };
 
 /// How many characters of a provider's reply the sentence quotes. The history has all of it.
@@ -99,7 +99,7 @@ fn describe_sent_to_one(recipient: &Recipient<'_>, disclosure: Disclosure) -> St
 
 fn bounce_cause(event: &DeliveryEvent) -> String {
     let reason = event.bounce.and_then(|bounce| bounce_reason(bounce.reason));
-    reason.map(|reason| format!(" because {reason}")).unwrap_or_default()
+    reason.map(|reason| format!(" because {}", reason.text)).unwrap_or_default()
 }
 
 fn describe_resolved(result: &MessageResult) -> &'static str {

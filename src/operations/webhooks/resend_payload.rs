@@ -7,13 +7,14 @@ use postrider_config as config;
 use postrider_email::{
     delivery::{
         Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EmailResult, RecipientResult, RecipientState,
-        SUPPRESSED, StatusEvent, StatusEventKind, SuppressionReason,
+        SUPPRESSED, StatusEvent, StatusEventKind, SuppressionReason, Verdict,
     },
     message::{Mailbox, Message, MessageId, header_section, mime, quoted},
 };
 use postrider_primitives::rfc3339;
 use postrider_store::{ClientEvent, EventBody};
 use serde_json::{Value, json};
+use uuid::Uuid;
 
 /// What one request reports of an event.
 #[derive(Clone, Copy)]
@@ -39,16 +40,15 @@ pub(super) fn parts<'a>(stored: &'a ClientEvent, settings: &config::Webhook) -> 
     parts
 }
 
-/// `message` is that of the event, and `result` its present result, as long as it is stored.
+/// `id` is the one that the application knows. `message` is that of the event, and `result` its present result, as long as it is stored.
 pub(super) fn payload(
     stored: &ClientEvent,
+    id: Uuid,
     part: Part<'_>,
     message: Option<&Message>,
     result: Option<EmailResult>,
 ) -> Value {
     let email = message.map(|message| &message.email);
-    // An application knows only the ID of the email that it has sent, and not that of a copy.
-    let id = stored.copy_of.unwrap_or(stored.id.message_id);
     let created_at = MessageId::from_uuid(id).ok().and_then(|id| rfc3339::milliseconds(id.time()).ok());
     let headers = email.iter().flat_map(|email| &email.headers);
     let to = email.iter().flat_map(|email| &email.to);
@@ -133,7 +133,8 @@ fn add_status(event: &StatusEvent, result: Option<EmailResult>, data: &mut Value
 /// Adds the fields of the event, and returns its name. Resend knows no reason but a bounce and a complaint.
 fn add_suppressed(result: &RecipientResult, data: &mut Value) -> &'static str {
     let detail = result.verdict.as_ref().map_or("", |verdict| &verdict.detail);
-    let is_complaint = detail.contains(SuppressionReason::Complaint.as_str());
+    let is_complaint =
+        result.verdict.as_ref().and_then(Verdict::suppression_reason) == Some(SuppressionReason::Complaint);
     data["to"] = json!([result.address]);
     data["suppressed"] = json!({
         "message": format!("Postrider has suppressed sending: {detail}"),

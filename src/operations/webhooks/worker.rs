@@ -136,6 +136,15 @@ impl Worker {
             return Ok(Vec::new());
         }
         let ids = Vec::from_iter(MessageId::from_uuid(event.id.message_id));
+        // An application knows only the ID of the email that it has sent, and not that of a copy.
+        let mut email_id = event.copy_of.unwrap_or(event.id.message_id);
+        if let Some(copy) = ids.first().filter(|_| event.copy_of.is_some()) {
+            let links = self.outbox.copy_links(&ids).await?;
+            if links.is_extra(*copy) {
+                return Ok(Vec::new());
+            }
+            email_id = links.original_of(*copy).map_or(email_id, MessageId::as_uuid);
+        }
         let mut contents = self.outbox.contents(&ids).await?;
         let message = match contents.pop() {
             Some((_, Err(error @ StoreError::ContentStoreUnavailable(_)))) => return Err(error),
@@ -143,7 +152,7 @@ impl Worker {
         };
         let has_ended_unsent = matches!(&event.event, EventBody::Status(ended) if ended.kind != StatusEventKind::Sent);
         let result = if has_ended_unsent { self.result(&ids).await? } else { None };
-        let payload = |part| resend_payload::payload(event, part, message.as_ref(), result);
+        let payload = |part| resend_payload::payload(event, email_id, part, message.as_ref(), result);
         Ok(parts.into_iter().map(|(id, part)| (id, payload(part))).collect())
     }
 

@@ -14,8 +14,8 @@ use postrider_intake::IntakeResult;
 use postrider_operations::{
     operator::ResendStep,
     status::{
-        DecidingCopy, EmailResult, Fate, HistoryItem, MessageResult, Recipient, RecipientEmailResult, history,
-        recipients, unsent_recipients,
+        DecidingCopy, EmailResult, Fate, HistoryItem, MessageResult, NotArrivedReason, Recipient, RecipientEmailResult,
+        history, recipients, unsent_recipients,
     },
 };
 use postrider_proto::v1 as pb;
@@ -150,6 +150,9 @@ same_names!(pub(crate) fn delivery_filter(DeliveryFilter -> DeliveryFilter): Del
 same_names!(pub fn email_result(EmailResult -> EmailResult): Pending Sent Delivered NotArrived Unknown);
 same_names!(fn status_kind(StatusEventKind -> StatusEventKind): Sent Failed Expired Canceled);
 same_names!(fn recipient_state(RecipientState -> RecipientState): Open Accepted Rejected);
+same_names!(fn not_arrived_reason(NotArrivedReason -> NotArrivedReason):
+    Canceled Expired NoSuchAddress MailboxFull Blocked Refused SuppressedAfterBounce SuppressedAfterComplaint Suppressed
+    ProviderFailure);
 same_names!(fn bounce_reason(BounceReason -> BounceReason): NoSuchAddress MailboxFull Blocked Content Other);
 same_names!(pub(crate) fn event_cause(EventCause -> EventCause): Ip Authentication Account);
 same_names!(pub(crate) fn condition(Condition -> ProviderCondition): Working Failing Unknown);
@@ -240,6 +243,7 @@ fn recipient(recipient: Recipient<'_>, overall: RecipientEmailResult) -> pb::Rec
         result: email_result(overall.result).into(),
         deciding_copy: overall.copy.map(deciding_copy),
         reason: overall.reason.to_owned(),
+        not_arrived_reason: overall.not_arrived_reason.map(not_arrived_reason).unwrap_or_default().into(),
         ..result
     }
 }

@@ -2,7 +2,7 @@
 //! The SQL function `copy_family` decides for whom a copy replaces a message.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap, HashSet},
     iter,
 };
 
@@ -53,6 +53,8 @@ pub struct CopyLinks {
     persons: HashMap<Uuid, Vec<i16>>,
     /// For each copy of these families but the extra ones, the message that it is a copy of.
     firsts: HashMap<Uuid, Uuid>,
+    /// The extra copies of these families.
+    extras: HashSet<Uuid>,
 }
 
 /// A copy that was sent for one recipient of a message.
@@ -84,6 +86,11 @@ impl CopyLinks {
     /// All copies of the message's original that are kept.
     pub fn family(&self, message: MessageId) -> BTreeSet<MessageId> {
         self.of(message).filter_map(|link| link.copy).collect()
+    }
+
+    /// The copies that were made of the message itself, and are kept.
+    pub(super) fn direct_copies(&self, message: MessageId) -> impl Iterator<Item = MessageId> {
+        self.of(message).filter(move |link| link.first == message.as_uuid()).filter_map(|link| link.copy)
     }
 
     /// Whether a copy takes the place of the message for this recipient.
@@ -132,6 +139,11 @@ impl CopyLinks {
         let originals = self.originals.iter().filter(|(member, original)| **member != original.as_uuid());
         ids.extend(originals.map(|(_, original)| *original));
         ids.into_iter().collect()
+    }
+
+    /// Whether a message of these families counts for nobody: it is an extra copy, or a further try of one.
+    pub fn is_extra(&self, message: MessageId) -> bool {
+        self.extras.contains(&self.source(message.as_uuid()))
     }
 
     fn of(&self, message: MessageId) -> impl Iterator<Item = &CopyLink> {
@@ -207,6 +219,7 @@ pub(super) async fn read<'e>(database: impl PgExecutor<'e>, messages: &[MessageI
         links.persons.extend(row.id.zip(row.persons));
         if let Some(first) = row.first_id {
             links.firsts.extend(row.id.filter(|_| !row.is_extra).map(|copy| (copy, first)));
+            links.extras.extend(row.id.filter(|_| row.is_extra));
             let link = CopyLink { copy: id, recipients: row.replaces, first };
             links.copies.entry(row.member).or_default().push(link);
         } else {

@@ -312,3 +312,22 @@ async fn the_copies_for_a_domain_double_with_each_run_until_one_is_refused() {
     assert_eq!(app.database.scalar::<Vec<i64>>(counts).await, [3, 9, 21, 24, 30]);
     app.finish().await;
 }
+
+#[tokio::test]
+async fn an_email_that_its_application_has_canceled_gets_no_automatic_copy() {
+    let gateway = accepting_peer().await;
+    let app = TestApp::start(&resending(&gateway)).await;
+    let ids = app.send_all(emails("patient", 2)).await;
+    app.wait_for_all(&ids, Status::SuccessSent).await;
+    app.cancel(&ids[0]).await;
+    let of_only_recipient = |id: &String| {
+        let mut bounce = blocked(id);
+        bounce.event.recipient = None;
+        bounce
+    };
+    report(&app.database, ids.iter().map(of_only_recipient).collect()).await;
+
+    let (canceled, other) = (app.status(&ids[0]).await, app.status(&ids[1]).await);
+    assert_eq!((canceled.result(), canceled.copies.len(), other.copies.len()), (v1::EmailResult::NotArrived, 0, 1));
+    app.finish().await;
+}

@@ -1,7 +1,9 @@
 //! The events for suppressed recipients and unknown outcomes of a webhook in Resend's format.
 
 use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
-use postrider_proto::v1::{AddSuppressionRequest, Status, operator_service_client::OperatorServiceClient};
+use postrider_proto::v1::{
+    AddSuppressionRequest, ResendMessageRequest, Status, operator_service_client::OperatorServiceClient,
+};
 use postrider_test_support::{
     caller::held,
     http_peer::HttpPeer,
@@ -94,5 +96,33 @@ async fn an_email_that_may_have_arrived_is_neither_shown_nor_posted_as_failed() 
     let shown = JsonAnswer::to(client_builder().build().unwrap().get(format!("{}/emails/{id}", process.url()))).await;
     let (_, posted) = next(&mut endpoint).await;
     assert_eq!([&shown.ok()["last_event"], &posted["type"]], ["delivery_delayed", "email.delivery_delayed"]);
+    process.finish().await;
+}
+
+#[tokio::test]
+async fn an_extra_copy_is_not_posted_and_a_copy_of_a_copy_has_the_id_that_the_application_knows() {
+    let (database, mut endpoint) = (Database::new().await, HttpPeer::start(&[answer(200, "")]).await);
+    let (process, _relay) = start(&database, Setup::new().set("events.webhook.kinds", ["SENT"]), &endpoint).await;
+    let id = process.send(email("anna@example.net", &[], &[])).await;
+    let resend = async |first: &str, to: &str| {
+        process.wait_for(first, Status::SuccessSent).await;
+        let request = ResendMessageRequest {
+            message_id: first.into(),
+            to: to.into(),
+            extra: !to.is_empty(),
+            ..Default::default()
+        };
+        OperatorServiceClient::new(process.channel()).resend_message(request).await.unwrap().into_inner().message_id
+    };
+    let of_extra = resend(&resend(&id, "accountant@example.net").await, "").await;
+    process.wait_for(&of_extra, Status::SuccessSent).await;
+    resend(&resend(&id, "").await, "").await;
+
+    for _ in 0..3 {
+        let (_, event) = next(&mut endpoint).await;
+        assert_eq!((&event["data"]["email_id"], &event["data"]["to"]), (&json!(id), &json!(["anna@example.net"])));
+    }
+    queued(&database, 0, "true").await;
+    assert!(endpoint.is_quiet());
     process.finish().await;
 }

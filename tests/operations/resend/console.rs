@@ -139,17 +139,17 @@ async fn support_reads_like_inspect_and_changes_nothing_but_by_a_copy_or_one_ret
         if is_for_support(page) {
             reader.post(page, &one).await.assert(403, "scope support");
         } else {
-            support.post(page, &format!("{one}&count=1")).await.assert(403, "scope operate");
+            support.post(page, &one).await.assert(403, "scope operate");
         }
     }
     for selection in ["all=1".to_owned(), format!("{one}&all=1"), format!("{one}&id={}", ids[1])] {
         support.get(&format!("retry?{selection}")).await.assert(403, "scope operate");
-        support.post("retry", &format!("{selection}&count=2")).await.assert(403, "scope operate");
+        support.post("retry", &selection).await.assert(403, "scope operate");
     }
     assert_eq!(system.count("audit_log where action not in ('SIGN_IN', 'VIEW_CONTENT')").await, 0);
     let page = support.get(&format!("message?{one}")).await;
     assert!(page.body.contains("href=\"retry?") && !page.body.contains("href=\"cancel?"));
-    assert_eq!(support.post("retry", &format!("{one}&count=1")).await.status, 303);
+    assert_eq!(support.confirm("retry", &one).await.status, 303);
     system.received(&ids[0]).await;
     tokio::join!(system.app.finish(), app.finish());
 }

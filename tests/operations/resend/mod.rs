@@ -2,9 +2,11 @@
 
 mod api;
 mod bulk;
+mod cancellations;
 mod cli;
 mod console;
 mod displays;
+mod extra_copies;
 mod races;
 mod sequences;
 mod submitted;

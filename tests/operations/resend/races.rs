@@ -1,5 +1,6 @@
 //! Operators cancel, retry, resend, confirm and erase the same emails at the same moment, through two processes, one of
-//! which is killed now and then. Each email has `HOLD` and a Bcc. It is judged by what the provider has really taken.
+//! which is killed now and then. So does the application, which cancels some of them. Each email has `HOLD` and a Bcc. It is
+//! judged by what the provider has really taken.
 //!
 //! To run more: `POSTRIDER_TEST_RACES=0..200 cargo test --test operations races -- --ignored`.
 
@@ -31,6 +32,7 @@ const LATER_ANSWERS: [&str; 6] = ["accepted", "accepted", "accepted", "accepted"
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Action {
     Cancel,
+    CancelAsApplication,
     Confirm,
     Erase,
     Kill,
@@ -39,7 +41,9 @@ enum Action {
 }
 
 /// What happens at the same moment. The seed chooses one, and may add another action.
-const RACES: [[Action; 2]; 6] = [
+const RACES: [[Action; 2]; 8] = [
+    [Action::Resend, Action::CancelAsApplication],
+    [Action::Retry, Action::CancelAsApplication],
     [Action::Resend, Action::Retry],
     [Action::Resend, Action::Erase],
     [Action::Resend, Action::Resend],
@@ -53,6 +57,10 @@ const RACES: [[Action; 2]; 6] = [
 struct Mailbox {
     answers: Vec<&'static str>,
     taken: usize,
+    /// How many attempts the provider has seen for it.
+    attempts: usize,
+    /// Since its application has canceled the email: the number of attempts that it may have in the end.
+    max_attempts: Option<usize>,
 }
 
 type Mailboxes = Arc<Mutex<BTreeMap<String, Mailbox>>>;
@@ -62,6 +70,7 @@ async fn answer(State(mailboxes): State<Mailboxes>, Json(request): Json<Value>) 
     let mut results = Vec::new();
     for recipient in request["recipients"].as_array().unwrap() {
         let mailbox = mailboxes.get_mut(recipient["address"].as_str().unwrap()).unwrap();
+        mailbox.attempts += 1;
         let status = mailbox.answers.pop().unwrap_or("accepted");
         mailbox.taken += usize::from(["accepted", "takes silently"].contains(&status));
         results.push(json!({"index": recipient["index"], "status": status}));
@@ -70,7 +79,7 @@ async fn answer(State(mailboxes): State<Mailboxes>, Json(request): Json<Value>) 
 }
 
 fn seeds() -> Range<u64> {
-    let Ok(range) = env::var("POSTRIDER_TEST_RACES") else { return 0..18 };
+    let Ok(range) = env::var("POSTRIDER_TEST_RACES") else { return 0..20 };
     let (start, end) = range.split_once("..").expect("a range, such as 0..1000");
     start.parse().unwrap()..end.parse().unwrap()
 }
@@ -128,14 +137,17 @@ impl Site {
         if seed as usize >= RACES.len() {
             actions.push(*[Action::Cancel, Action::Confirm, Action::Retry, Action::Kill].choose(&mut random).unwrap());
         }
-        let is_erased = self.act_at_once(&actions, &tag, &mut random).await;
+        let is_erased = self.act_at_once(&actions, &ids, &tag, &mut random).await;
         self.settle().await;
         // Whatever the race has left open, another bulk action must not double it.
-        self.act_at_once(&[Action::Resend, Action::Retry], &tag, &mut random).await;
+        self.act_at_once(&[Action::Resend, Action::Retry], &ids, &tag, &mut random).await;
         self.settle().await;
 
         let judged = if is_erased { self.judge_erasure(&tag).await } else { self.judge_results(&ids, &actions).await };
         let mailboxes = std::mem::take(&mut *self.mailboxes.lock());
+        if mailboxes.values().any(|mailbox| mailbox.max_attempts.is_some_and(|max| mailbox.attempts > max)) {
+            return Err(format!("an attempt began after the application had canceled its email, after {actions:?}"));
+        }
         match mailboxes.values().filter(|mailbox| mailbox.taken > 1).count() {
             0 => judged.map_err(|breach| format!("{breach}, after {actions:?}")),
             doubled => Err(format!("{doubled} people got two emails, after {actions:?}")),
@@ -146,7 +158,7 @@ impl Site {
         let [customer, archive] = ["customer", "archive"].map(|name| format!("{name}-{number}@{tag}shop.example"));
         for address in [&customer, &archive] {
             let answers = [&LATER_ANSWERS[..], &FIRST_ANSWERS].map(|answers| *answers.choose(random).unwrap());
-            self.mailboxes.lock().insert(address.clone(), Mailbox { answers: answers.into(), taken: 0 });
+            self.mailboxes.lock().insert(address.clone(), Mailbox { answers: answers.into(), ..Default::default() });
         }
         let mut request = held(email_to(&customer));
         let email = request.email.as_mut().unwrap();
@@ -156,10 +168,11 @@ impl Site {
     }
 
     /// Starts the actions within 30 ms, through the two processes in turn. Returns whether an erasure has skipped nothing.
-    async fn act_at_once(&mut self, actions: &[Action], tag: &str, random: &mut Random) -> bool {
+    async fn act_at_once(&mut self, actions: &[Action], ids: &[String], tag: &str, random: &mut Random) -> bool {
         let channels = [self.steady.channel(), self.victim.as_ref().unwrap().channel()];
         let mut victim = self.victim.take_if(|_| actions.contains(&Action::Kill));
         let is_killed = victim.is_some();
+        let site = &*self;
         let calls = actions.iter().zip(channels.iter().cycle()).map(|(action, channel)| {
             let delay = Duration::from_millis(random.random_range(0..30));
             let victim = victim.take_if(|_| *action == Action::Kill);
@@ -168,6 +181,9 @@ impl Site {
                 if let Some(victim) = victim {
                     sleep(delay * 3).await;
                     victim.kill().await;
+                }
+                if *action == Action::CancelAsApplication {
+                    join_all(ids.iter().step_by(2).map(|id| site.cancel_as_application(id))).await;
                 }
                 let answer = act(*action, OperatorServiceClient::new(channel.clone()), tag).await;
                 assert!(answer.is_ok() || is_killed, "{action:?}: {answer:?}");
@@ -179,6 +195,16 @@ impl Site {
             self.victim = Some(Process::start(&self.database, &self.setup).await);
         }
         is_erased
+    }
+
+    /// Afterwards a recipient is `PENDING` only if an attempt is in progress, which the provider may not have seen yet.
+    async fn cancel_as_application(&self, id: &str) {
+        self.steady.cancel(id).await;
+        for recipient in self.steady.status(id).await.recipients {
+            let mut mailboxes = self.mailboxes.lock();
+            let mailbox = mailboxes.get_mut(&recipient.address).unwrap();
+            mailbox.max_attempts = Some(mailbox.attempts + usize::from(recipient.result() == pb::EmailResult::Pending));
+        }
     }
 
     async fn settle(&self) {
@@ -216,7 +242,7 @@ async fn act(action: Action, mut operator: OperatorServiceClient<Channel>, tag: 
     let filter = pb::MessageFilter { tag: tag.to_owned(), ..Default::default() };
     let selection = Some(pb::MessageSelection { selection: Some(Selection::Filter(filter.clone())) });
     match action {
-        Action::Kill => {}
+        Action::Kill | Action::CancelAsApplication => {}
         Action::Cancel => {
             drop(operator.cancel_messages(pb::CancelMessagesRequest { selection, dry_run: false }).await?)
         }

@@ -172,7 +172,11 @@ def submit_forms(stored: StoredMessages, plan: Json) -> Json:
     for form in plan["forms"]:
         session = plan["sessions"][form["session"]]
         fields = {name: stored.dates.to_today(value) for name, value in form["fields"].items()}
-        page = Browser(stored.program, session["cookies"]).open(form["path"], fields | {"token": session["token"]})
+        browser = Browser(stored.program, session["cookies"])
+        # Changed on purpose: a form with only a count does not say which messages it means, so it is opened again.
+        if "count" in fields:
+            fields = browser.open(f"{form['path']}?id={fields['id']}").form(form["path"].lstrip("/"))
+        page = browser.open(form["path"], fields | {"token": session["token"]})
         answers[f"POST /console{form['path']} ({form['session']})"] = page.status
     ended = Browser(stored.program, plan["sessions"]["operations"]["cookies"])
     answers["after the sign-out"] = visit(ended, stored.dates, "/lanes", [])

@@ -100,9 +100,7 @@ class ConsoleStates:
         self.submit("sign-out", {}, "signed out")
         self.browser("support").open(f"/message?id={self.ids['sent']}")
         # A filter has no id in it, which would move with the date.
-        form = self.browser("operations").open("/cancel?all=1&tag=offer").form("cancel")
-        # With allow_more, the only reason to refuse the form is that it was submitted before.
-        self.submitted = form | {"allow_more": "on"}
+        self.submitted = self.browser("operations").open("/cancel?all=1&tag=offer").form("cancel")
         self.submit("cancel", self.submitted)
         self.submit("retry", self.browser("operations").open(f"/retry?id={self.ids['retried']}").form("retry"))
         self.states.wait(self.ids["retried"], SENT)

@@ -2,11 +2,13 @@
 
 use std::time::{Duration, SystemTime};
 
+use postrider_email::delivery::DeliveryEventKind;
 use postrider_proto::v1::{ProviderMode, SendEmailRequest, Status};
 use postrider_test_support::{
     app::TestApp,
     caller::{email_to, emails, held, until},
     chromium::Scripts,
+    events::reports::{event, record},
     visitor::Visitor,
 };
 
@@ -29,12 +31,9 @@ async fn a_bulk_action_shows_its_count_first_and_changes_only_those_messages() {
     browser.press("Retry all that match…").await;
     assert_eq!(system.count(RETRIED).await, 0);
 
-    // The clock of the process is corrected from time to time, so this leaves no doubt that the message is later.
     let later = system.refused("shop", emails("later", 1)).await;
-    let postpone = format!("update message set accepted_at = now() + '1 hour' where id = '{}'", later[0]);
-    system.app.database.execute(&postpone).await;
     browser.press("Retry 53 messages").await;
-    browser.sees("Retried 53 messages.").await;
+    browser.sees("Retried 53 messages. 1 more message matches, and was left for the next time.").await;
     system.reach(&counted, Status::SuccessSent).await;
     assert_eq!((system.count(RETRIED).await, system.inbox.count()), (53, 53));
     assert_eq!(column(&browser, "To").await, ["later-0@example.net The email was rejected"]);
@@ -56,27 +55,78 @@ async fn a_bulk_action_shows_its_count_first_and_changes_only_those_messages() {
 
 #[tokio::test]
 #[ignore = "needs chromium"]
-async fn a_retry_asks_again_if_more_messages_have_failed_since_the_count() {
+async fn a_resend_goes_to_those_whom_its_preview_has_named() {
     let system = System::start().await;
-    let mut ids = system.refused("shop", emails("first", 2)).await;
-    system.defer_all();
-    ids.push(system.app.send_as("shop", email_to("third@example.net")).await);
-    system.reach(&ids[2..], Status::RequiredResend).await;
-    let browser = system.browser(Scripts::Off, "").await;
-    browser.press("Retry…").await;
+    let mut named = Vec::new();
+    for address in ["anna@example.net", "ben@example.net"] {
+        named.push(system.sent(email_to(address)).await);
+    }
+    let others = [system.sent(email_to("cleo@example.net")).await, system.sent(email_to("dan@example.net")).await];
+    let bounce = async |ids: &[String]| {
+        let bounce = |id: &String| event(id.parse().unwrap(), "primary", DeliveryEventKind::Bounced, "");
+        record(&system.app.database, ids.iter().map(bounce).collect()).await;
+    };
+    bounce(&named).await;
+    let browser = system.browser(Scripts::On, "messages?result=not_arrived").await;
+    browser.press("Send what did not arrive…").await;
+    assert_eq!(column(&browser, "To").await, ["ben@example.net", "anna@example.net"]);
 
-    system.set_fault(BAD_CONTENT);
-    system.backup.switch().switch_to("status:400").unwrap();
-    system.app.database.end_retry_delays().await;
-    system.reach(&ids, Status::FailedNotRetryable).await;
-    system.set_fault("none");
-    browser.press("Retry 2 messages").await;
-    browser.sees("Nothing was changed: more messages match than the 2 that you confirmed.").await;
-    assert_eq!(system.count(RETRIED).await, 0);
-    browser.click("Continue even if the number grows again").await;
-    browser.press("Retry 3 messages").await;
-    system.reach(&ids, Status::SuccessSent).await;
+    bounce(&others).await;
+    browser.press("Send 2 emails again").await;
+    browser.sees_in(".warning", "2 more messages match, and were left for the next time.").await;
+    for (ids, copies) in [(&named[..], 1), (&others, 0)] {
+        for id in ids {
+            assert_eq!(system.app.status(id).await.copies.len(), copies);
+        }
+    }
     system.finish(browser).await;
+}
+
+#[tokio::test]
+#[ignore = "needs chromium"]
+async fn a_confirmation_changes_nothing_if_its_email_has_left_the_list_and_another_has_entered() {
+    let system = System::start().await;
+    system.set_fault("drop-after-dot");
+    let shown = system.app.send(held(email_to("anna@example.net"))).await;
+    system.app.wait_for(&shown, Status::FailedOutcomeUnknown).await;
+    let browser = system.browser(Scripts::On, "messages?result=unknown").await;
+    browser.press("Confirm all that match…").await;
+    assert_eq!(column(&browser, "To").await, ["anna@example.net"]);
+
+    let other = system.app.send(held(email_to("ben@example.net"))).await;
+    system.app.wait_for(&other, Status::FailedOutcomeUnknown).await;
+    let delivery = event(shown.parse().unwrap(), "primary", DeliveryEventKind::Delivered, "anna@example.net");
+    record(&system.app.database, vec![delivery]).await;
+    system.app.wait_for(&shown, Status::SuccessSent).await;
+    browser.press("Confirm 1 message").await;
+    let told =
+        "Nothing was changed. The status of 1 message had changed meanwhile. 1 more message matches, and was left";
+    browser.sees_in(".warning", told).await;
+    assert_eq!(system.app.status(&other).await.status(), Status::FailedOutcomeUnknown);
+    system.finish(browser).await;
+}
+
+#[tokio::test]
+async fn a_counted_message_is_canceled_even_if_an_attempt_has_taken_it_out_of_the_list() {
+    let system = System::start().await;
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    let set_modes = async |mode| {
+        for provider in ["primary", "backup"] {
+            system.app.set_provider_mode(provider, mode).await.unwrap();
+        }
+    };
+    set_modes(ProviderMode::Off).await;
+    let id = system.app.send(email_to("anna@example.net")).await;
+    let form = visitor.get("cancel?all=1&status=NOT_YET_SENT,IN_PROCESS").await.hidden_fields();
+    system.defer_all();
+    system.app.database.postpone_retries().await;
+    set_modes(ProviderMode::On).await;
+    system.app.wait_for(&id, Status::RequiredResend).await;
+
+    visitor.post("cancel", &form.replace("all=1", "all=1&client=other")).await.assert(409, "already submitted");
+    assert_eq!(visitor.post("cancel", &form).await.status, 303);
+    system.app.wait_for(&id, Status::Canceled).await;
+    system.app.finish().await;
 }
 
 #[tokio::test]
@@ -123,16 +173,16 @@ async fn canceling_by_a_filter_says_how_many_messages_are_scheduled() {
     let send_at = Some((SystemTime::now() + Duration::from_secs(86_400)).into());
     system.app.send_as("shop", SendEmailRequest { send_at, ..email_to("later@example.net") }).await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;
-    let all = visitor.get("cancel?all=1").await;
+    let all = visitor.get("cancel?all=1&scheduled=INCLUDED").await;
     all.assert(200, "Cancel 3 messages?");
     all.assert(200, "The count includes 1 message scheduled for later.");
     assert!(!visitor.get("cancel?all=1&status=FAILED").await.text().contains("scheduled for later"));
     visitor.get("cancel?all=1&scheduled=EXCLUDED").await.assert(200, "Cancel 2 messages?");
 
-    let old = visitor.get("cancel?all=1&accepted_before=0s").await;
-    old.assert(200, "Cancel 2 messages?");
-    old.assert(200, "The count leaves out 1 message scheduled for later.");
-    visitor.get("cancel?all=1&accepted_before=0s&scheduled=INCLUDED").await.assert(200, "Cancel 3 messages?");
+    let unstated = visitor.get("cancel?all=1&client=shop").await;
+    unstated.assert(200, "Cancel 2 messages?");
+    unstated.assert(200, "The count leaves out 1 message scheduled for later.");
+    visitor.get("cancel?all=1&recipient=later@example.net").await.assert(200, "Cancel 1 message?");
     system.app.finish().await;
 }
 
@@ -179,8 +229,6 @@ async fn a_retry_form_is_carried_out_once_even_if_its_messages_fail_again() {
         assert_eq!((one.status.min(other.status), one.status.max(other.status)), (303, 409));
         system.reach(&ids, Status::FailedNotRetryable).await;
         visitor.post("retry", &form).await.assert(409, "This form was already submitted");
-        // The same if more messages match than were confirmed.
-        visitor.post("retry", &form.replace("count=1", "count=0")).await.assert(409, "already submitted");
         assert_eq!(system.count(RETRIED).await, retries);
         assert!(!visitor.get(page).await.body.contains("counted_at="), "no link leads to a form that was submitted");
     }
@@ -188,18 +236,20 @@ async fn a_retry_form_is_carried_out_once_even_if_its_messages_fail_again() {
 }
 
 #[tokio::test]
-async fn a_session_remembers_its_last_100_forms() {
+async fn a_session_keeps_the_messages_of_its_last_20_previews() {
     let system = System::start().await;
     system.failed("shop", emails("ada", 1)).await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;
-    let fill = "update console_session set submitted_forms = array_fill('earlier'::bytea, array[100])";
-    system.app.database.execute(fill).await;
-    let form = visitor.get("cancel?all=1").await.hidden_fields();
-    assert_eq!(visitor.post("cancel", &form).await.status, 303);
-    let refusal = visitor.post("cancel", &form).await;
-    refusal.assert(409, "This form was already submitted");
+    let mut forms = Vec::new();
+    for _ in 0..21 {
+        forms.push(visitor.get("cancel?all=1").await.hidden_fields());
+    }
+    let refusal = visitor.post("cancel", &forms[0]).await;
+    refusal.assert(409, "This form was already submitted, or is too old");
     assert!(refusal.body.contains(r#"href="cancel?all=1">Count again"#), "{}", refusal.body);
-    assert_eq!(system.count("console_session where cardinality(submitted_forms) = 100").await, 1);
+    assert_eq!(visitor.post("cancel", &forms[1]).await.status, 303);
+    visitor.post("sign-out", "").await;
+    assert_eq!(system.count("console_preview").await, 0);
     system.app.finish().await;
 }
 

@@ -112,7 +112,7 @@ async fn a_session_can_read_while_the_database_is_read_only() {
     set_read_only("on").await;
     until("the overview reports it", || async { is_reported().await }).await;
     visitor.get(&format!("message?id={}", ids[0])).await.assert(200, "Subject Invoice");
-    let refusal = visitor.post("retry", "all=1&count=1").await;
+    let refusal = visitor.post("retry", "all=1").await;
     refusal.assert(503, "The database is read-only");
     assert_eq!(refusal.header("refresh"), "", "the error page of a form stays");
     Visitor::new(&system.app).await.post("sign-in", &format!("key={KEY}")).await.assert(503, "is read-only");

@@ -184,13 +184,8 @@ async fn a_problem_outlasts_its_demotion_until_the_emails_are_sent_again() {
     question.assert(200, "Send 2 emails again?");
     let form = question.hidden_fields();
     visitor.post("resend-all", &format!("{form}&not_through=primray")).await.assert(400, "is not a provider");
-    // No more are sent than were confirmed.
-    visitor.post("resend-all", &form.replace("count=2", "count=1")).await.assert(200, "Sent 1 email again");
-    visitor.get("").await.assert(200, &format!("{title} 1 email may need to be sent again."));
-    let question = visitor.get(&page).await;
-    question.assert(200, "Send 1 email again?");
-    question.assert(200, "Skipped: 1 already sent again.");
-    visitor.post("resend-all", &question.hidden_fields()).await.assert(200, "Sent 1 email again");
+    visitor.post("resend-all", &form).await.assert(200, "Sent 2 emails again");
+    visitor.get(&page).await.assert(200, "Skipped: 2 already sent again.");
     // The form brings the counts of earlier steps.
     let result = visitor.post("resend-all", &format!("{form}&skipped_already_sent=1&skipped_sensitive=4")).await;
     result.assert(200, "Sent 0 emails again");

@@ -17,12 +17,12 @@ const ACTIONS: [(&str, &str); 12] = [
     ("provider-mode", "provider=primary&mode=off"),
     ("test-provider", "provider=backup&key=k"),
     ("mark-seen", "client=shop"),
-    ("release", "all=1&count=0"),
-    ("confirm", "all=1&count=0"),
+    ("release", "all=1"),
+    ("confirm", "all=1"),
     ("retry-webhooks", "client=shop"),
-    ("retry", "all=1&count=1"),
-    ("resend-all", "client=other&count=1"),
-    ("cancel", "all=1&count=1"),
+    ("retry", "all=1"),
+    ("resend-all", "client=other"),
+    ("cancel", "all=1"),
     ("add-suppression", "address=ada@example.org"),
     ("remove-suppression", "address=ada@example.org"),
 ];
@@ -54,10 +54,15 @@ async fn every_action_needs_a_session_its_token_the_own_site_and_the_scope() {
     beside.finish().await;
 
     for (page, fields) in ACTIONS {
-        let expected = if ["test-provider", "resend-all"].contains(&page) { 200 } else { 303 };
+        let expected = match page {
+            "test-provider" => 200,
+            // These act only on the messages that a page has counted.
+            "release" | "confirm" | "retry" | "resend-all" | "cancel" => 409,
+            _ => 303,
+        };
         assert_eq!(operator.post(page, fields).await.status, expected, "{page}");
     }
-    assert_eq!(system.count(CHANGES).await, 12);
+    assert_eq!(system.count(CHANGES).await, 7);
     system.app.finish().await;
 }
 
@@ -192,22 +197,20 @@ async fn bad_input_is_named_and_changes_nothing() {
         ("suppressions?domain=a+b", "Domain: is not a domain name"),
         ("remove-suppression?address=ada@example.org&reason=BOUNCE", "reason: is not a field"),
         ("audit?client=%00", "client: contains a null character"),
+        ("cancel", "selection: is empty"),
+        ("cancel?all=1&clinet=other", "clinet: is not a filter"),
+        ("cancel?all=1&search=other", "Search: cannot be used for an action"),
+        ("retry?all=1&cause=lost", "Cause: is not one of IP"),
+        ("cancel?all=0", "all: is not one of"),
+        ("cancel?id=01a231ab-bfb8-7e39-84bf-7aabb408eade&client=other", "client: is not a field"),
+        ("resend-all?clinet=other", "clinet: is not a filter"),
+        ("resend-all?search=other", "search: cannot be used to send emails again"),
     ] {
         visitor.get(page).await.assert(400, error);
     }
     for (page, fields, error) in [
-        ("cancel", "count=1", "selection: is empty"),
-        ("cancel", "count=1&all=1&clinet=other", "clinet: is not a filter"),
-        ("cancel", "count=1&all=1&search=other", "Search: cannot be used for an action"),
-        ("retry", "count=1&all=1&cause=lost", "Cause: is not one of IP"),
-        ("cancel", "count=1&all=0", "all: is not one of"),
-        ("cancel", "count=1&id=01a231ab-bfb8-7e39-84bf-7aabb408eade&client=other", "client: is not a field"),
         ("add-suppression", "address=ada@example.org&for_client=shop", "for_client: is not a field"),
         ("remove-suppression", "address=ada@example.org&reason=BOUNCE", "reason: is not a field"),
-        ("retry", "all=1", "count: is not a number"),
-        ("resend-all", "client=shop", "count: is not a number"),
-        ("resend-all", "count=1&clinet=other", "clinet: is not a filter"),
-        ("resend-all", "count=1&search=other", "search: cannot be used to send emails again"),
         ("provider-mode", "provider=other&mode=off", "provider: is not a provider"),
         ("provider-mode", "provider=primary", "mode: is missing"),
         ("add-suppression", "address=ada", "Address: has no"),

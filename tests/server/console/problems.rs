@@ -272,7 +272,7 @@ async fn the_link_of_a_lane_lists_and_cancels_only_its_messages() {
     assert!(listed.contains("bulk@example.net") && !listed.contains("normal@"), "{listed}");
     let question = visitor.get(&format!("cancel?all=1&lane={lane}")).await;
     question.assert(200, "Cancel 1 message? Lane Client shop (chain default, bulk priority)");
-    visitor.post("cancel", &format!("all=1&lane={lane}&count=1")).await;
+    visitor.post("cancel", &question.hidden_fields()).await;
     let canceled = visitor.get(&format!("message?id={}", ids[0])).await;
     canceled.assert(
         200,

@@ -5,6 +5,7 @@ mod function;
 mod publication;
 mod readers;
 mod refusals;
+mod reminders;
 mod replace_outbox;
 mod slot;
 mod source;

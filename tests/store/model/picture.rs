@@ -162,13 +162,8 @@ async fn transitions_by_retry() -> BTreeSet<Transition> {
         db.outbox.settle(&[settlement]).await.expect("the failure is stored");
 
         let longest_wait = Duration::from_secs(3600);
-        let options = RetryOptions {
-            include_outcome_unknown: true,
-            include_too_old: false,
-            longest_wait,
-            mode: Mode::Write,
-            limit: None,
-        };
+        let options =
+            RetryOptions { include_outcome_unknown: true, include_too_old: false, longest_wait, mode: Mode::Write };
         db.outbox.retry(&ids, options).await.expect("the message is retried");
         transitions.insert((status.as_str(), stored_status(&db, lease.id).await));
         // The next claim must not find this message.

@@ -162,7 +162,7 @@ impl Record {
         if let Some(before) = self.row.filter(|row| row.is_cancelable(setup)) {
             let mut row = before.expand(setup);
             row.apply(Event::Canceled(Canceler::Application), at(now)).expect("it is cancelable");
-            row.entries.iter().for_each(|entry| self.tell(entry.kind));
+            row.entries.iter().filter(|entry| entry.is_cancellation()).for_each(|entry| self.tell(entry.kind));
             self.store(setup, &row, before.lease());
         }
         self.status()

@@ -37,7 +37,13 @@ impl OutboxDriver<'_> {
         Seen {
             row,
             finished: Some(status.status).filter(|status| status.is_finished()),
-            history: status.events.iter().map(line).collect(),
+            // The model has no copies, so it leaves out a cancellation that rules out only those.
+            history: status
+                .events
+                .iter()
+                .filter(|event| event.kind != store::HistoryKind::Canceled || event.is_cancellation())
+                .map(line)
+                .collect(),
         }
     }
 

@@ -165,13 +165,8 @@ async fn queries_of_operators_read_neither_the_backlog_nor_the_history() {
         assert!(page.messages.is_empty(), "no message is there for the backlog");
         assert!(page.next.is_some() || filter.correlation_id.is_some(), "a page is rather short than slow");
     }
-    let retry = RetryOptions {
-        include_outcome_unknown: false,
-        include_too_old: false,
-        longest_wait: HOUR,
-        mode: Mode::Write,
-        limit: None,
-    };
+    let retry =
+        RetryOptions { include_outcome_unknown: false, include_too_old: false, longest_wait: HOUR, mode: Mode::Write };
     let retried = outbox.retry(&ids, retry).await.unwrap();
     assert_eq!(retried.iter().filter(|change| change.is_applied()).count(), 1);
     outbox.database().close().await;

@@ -2,12 +2,13 @@
 
 use futures_util::future::join_all;
 use postrider_email::delivery::Status;
+use postrider_store::{AcceptResult, RetentionJob};
 use postrider_test_support::{
     outbox::{DAY, Draft},
     postgres::Database,
 };
 
-use super::retention::{make_day, turn};
+use super::retention::{make_day, retention, turn};
 
 #[tokio::test]
 #[ignore = "slow"]
@@ -31,4 +32,29 @@ async fn those_of_400_days_are_kept_and_many_readers_do_not_use_up_the_locks() {
     };
     join_all((0..8).map(|_| read())).await;
     assert_eq!(db.outbox.cancel(&ids, None).await.unwrap(), [Some(Status::Canceled); 400]);
+}
+
+#[tokio::test]
+async fn a_canceled_reminder_keeps_its_key_until_retention_has_passed_since_it_was_due() {
+    // With a batch of one, the day's other rows are deleted. Otherwise its tables are emptied.
+    for batch in [1, 1_000] {
+        let db = Database::new().await;
+        let reminder = |key: &str| Draft { wait: 60 * DAY, ..Draft::keyed(key.to_owned(), "a") };
+        let mut ids = Draft::default().accept(&db.outbox, 1).await;
+        for key in ["first", "second"] {
+            ids.extend(reminder(key).accept(&db.outbox, 1).await);
+        }
+        db.outbox.cancel(&ids, None).await.unwrap();
+        let mut job = RetentionJob::new(db.outbox.clone(), postrider_config::Retention { batch, ..retention() });
+        let now = db.outbox.clock().now();
+        let due_and_kept = now + 60 * DAY + retention().finished;
+
+        assert_eq!(job.run_at(now + 10 * DAY).await.unwrap().finished, 1);
+        assert_eq!(job.run_at(due_and_kept - DAY).await.unwrap().finished, 0);
+        let repeated = reminder("first").new_message(&db.outbox);
+        let results = db.outbox.resolve_duplicates(&[&repeated]).await.unwrap();
+        assert_eq!(results, [Some(AcceptResult::Duplicate { id: ids[1], status: Some(Status::Canceled) })]);
+        assert_eq!(job.run_at(due_and_kept + 2 * DAY).await.unwrap().finished, 2);
+        assert_eq!(db.count("idempotency").await, 0);
+    }
 }

@@ -158,13 +158,8 @@ async fn each_change_of_the_backlog_is_recorded_and_holds_until_the_next() {
         db.outbox.settle(&[settlement(&claimed[0], 1, vec![attempt("primary", &[class])])]).await.unwrap();
     }
     record(4).await;
-    let options = RetryOptions {
-        include_outcome_unknown: false,
-        include_too_old: false,
-        longest_wait: DAY,
-        mode: Mode::Write,
-        limit: None,
-    };
+    let options =
+        RetryOptions { include_outcome_unknown: false, include_too_old: false, longest_wait: DAY, mode: Mode::Write };
     db.outbox.retry(&ids, options).await.unwrap();
     record(2).await;
     db.outbox.cancel_many(&ids, Mode::Write).await.unwrap();

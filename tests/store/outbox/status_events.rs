@@ -72,13 +72,8 @@ async fn send(db: &Database, client: &'static str, classes: &[OutcomeClass]) -> 
 }
 
 async fn retry(db: &Database, id: MessageId) {
-    let options = RetryOptions {
-        include_outcome_unknown: true,
-        include_too_old: false,
-        longest_wait: DAY,
-        mode: Mode::Write,
-        limit: None,
-    };
+    let options =
+        RetryOptions { include_outcome_unknown: true, include_too_old: false, longest_wait: DAY, mode: Mode::Write };
     assert!(db.outbox.retry(&[id], options).await.unwrap()[0].is_applied());
 }
 

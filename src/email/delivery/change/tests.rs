@@ -32,19 +32,23 @@ fn retry(includes_unknown: bool) -> Event<'static> {
 
 #[test]
 fn a_cancellation_ends_the_attempts_and_stores_its_cause() {
-    use CancelCause::{Closed, Withdrawn};
+    use CancelCause::{Application as ByApplication, ApplicationTooLate, Closed, Withdrawn};
     use Canceler::{Application, Operator};
     for (status, text, by, after, cause) in [
-        (Status::NotYetSent, "", Application, Status::Canceled, Some(Withdrawn)),
+        (Status::NotYetSent, "", Application, Status::Canceled, Some(ByApplication)),
         (Status::RequiredResend, "a:503", Operator, Status::Canceled, Some(Withdrawn)),
-        (Status::RequiredResend, "a:500", Application, Status::Canceled, Some(Closed)),
+        (Status::RequiredResend, "a:500", Application, Status::Canceled, Some(ByApplication)),
+        (Status::RequiredResend, "a:500", Operator, Status::Canceled, Some(Closed)),
         (Status::FailedRetriesExhausted, "a:503", Operator, Status::Canceled, Some(Closed)),
-        (Status::RequiredResend, "a:lost", Application, Status::FailedOutcomeUnknown, Some(Closed)),
+        (Status::RequiredResend, "a:lost", Application, Status::FailedOutcomeUnknown, Some(ByApplication)),
         (Status::RequiredResend, "a:lost", Operator, Status::Canceled, Some(Closed)),
-        (Status::FailedOutcomeUnknown, "a:lost", Application, Status::FailedOutcomeUnknown, None),
+        (Status::FailedOutcomeUnknown, "a:lost", Application, Status::FailedOutcomeUnknown, Some(ApplicationTooLate)),
         (Status::FailedOutcomeUnknown, "a:lost", Operator, Status::Canceled, Some(Closed)),
         (Status::InProcess, "", Operator, Status::InProcess, None),
         (Status::SuccessSent, "a:accepted", Operator, Status::SuccessSent, None),
+        (Status::InProcess, "", Application, Status::InProcess, Some(ApplicationTooLate)),
+        (Status::SuccessSent, "a:accepted", Application, Status::SuccessSent, Some(ApplicationTooLate)),
+        (Status::Expired, "a:503", Application, Status::Expired, Some(ApplicationTooLate)),
     ] {
         let mut message = message(status, text);
         let reach = message.history().reach(ONE);
@@ -52,6 +56,12 @@ fn a_cancellation_ends_the_attempts_and_stores_its_cause() {
         let stored_cause = message.entries.last().and_then(|entry| entry.cancel_cause);
         assert_eq!((message.row.status, stored_cause), (after, cause), "{status:?}, {text}, {by:?}");
         assert_eq!(message.history().reach(ONE), reach, "{status:?}, {text}, {by:?}");
+        assert_eq!(message.history().is_canceled_by_application(), by == Application);
+        assert!(message.clone().apply(retry(true), NOW).is_err());
+
+        let once = message.clone();
+        message.apply(Event::Canceled(by), NOW).ok();
+        assert_eq!(message, once, "a second call changes nothing: {status:?}, {text}, {by:?}");
     }
 }
 

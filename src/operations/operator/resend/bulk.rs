@@ -3,7 +3,10 @@
 //! The copies have the priority `BULK`, so that they do not wait in the lanes of new emails. Retrying a call is safe,
 //! even with another filter: a recipient gets another copy only if none of the earlier ones has arrived (see `tries.rs`).
 
-use std::time::{Duration, Instant};
+use std::{
+    collections::BTreeSet,
+    time::{Duration, Instant},
+};
 
 use postrider_config::Settings;
 use postrider_email::{
@@ -13,7 +16,7 @@ use postrider_email::{
 use postrider_monitoring::wording;
 use postrider_primitives::boxed;
 use postrider_shared_health::{ProviderMode, ProviderStatus};
-use postrider_store::{Actor, AuditAction, DeliveryFilter, Filter, ListQuery, MessageStatus, PageCursor};
+use postrider_store::{Actor, AuditAction, DeliveryFilter, Filter, ListQuery, MessageStatus, Page, PageCursor};
 
 use super::{
     MAX_LISTED_RECIPIENTS, ResendStep, ResentRecipient, SkippedRecipient,
@@ -70,6 +73,8 @@ pub struct BulkResendRequest {
     pub from: Option<PageCursor>,
     /// The maximum number of copies that this call sends.
     pub limit: Option<u64>,
+    /// The messages that a dry run has counted, and that the operator has confirmed. No other gets a copy.
+    pub previewed: Option<BTreeSet<MessageId>>,
     /// Whether to leave [`BulkResendPage::resent`] empty. Each entry costs a search, and a caller shows only the first.
     pub omits_resent: bool,
     /// The same for [`BulkResendPage::skipped`].
@@ -80,9 +85,11 @@ pub struct BulkResendRequest {
 #[derive(Default)]
 pub struct BulkResendPage {
     pub counts: ResendCounts,
-    /// In a dry run, the subject of each message that would get a copy, as lists show it.
+    /// In a dry run, the messages that would get a copy.
+    pub ids: Vec<MessageId>,
+    /// In a dry run, the subject of each of those, as lists show it.
     pub subjects: Vec<String>,
-    /// For the filter NOT_ARRIVED, the first recipients that get a copy.
+    /// In a dry run, and for the filter NOT_ARRIVED, the first recipients that get a copy.
     pub resent: Vec<ResentRecipient>,
     /// For the filter NOT_ARRIVED, the first recipients that get none.
     pub skipped: Vec<SkippedRecipient>,
@@ -144,7 +151,7 @@ impl Operator {
     async fn resend_page(&self, request: &BulkResendRequest) -> Result<BulkResendPage, Error> {
         let query = ListQuery { filter: request.filter.clone(), search: None };
         let detail = if request.dry_run { Detail::Results } else { Detail::Ids };
-        let listed = list::page(&self.store.outbox, &query, detail, request.from, MAX_PAGE_SIZE).await?;
+        let listed = self.list_for_resend(&query, detail, request).await?;
         let ids = Vec::from_iter(listed.messages.iter().map(|row| row.summary.id));
         let sizes = self.store.outbox.content_sizes(&ids).await?;
         let mut page = BulkResendPage { next: listed.next, ..BulkResendPage::default() };
@@ -178,6 +185,23 @@ impl Operator {
             }
         }
         Ok(page)
+    }
+
+    /// The next page of the list. After a preview, it goes only through the part that has the previewed messages.
+    async fn list_for_resend(
+        &self,
+        query: &ListQuery,
+        detail: Detail,
+        request: &BulkResendRequest,
+    ) -> Result<Page<ListRow>, Error> {
+        let newest = request.previewed.as_ref().and_then(BTreeSet::last);
+        let from = request.from.or(newest.map(|id| PageCursor::at(*id)));
+        let mut listed = list::page(&self.store.outbox, query, detail, from, MAX_PAGE_SIZE).await?;
+        if let Some(previewed) = &request.previewed {
+            listed.messages.retain(|row| previewed.contains(&row.summary.id));
+            listed.next.take_if(|next| previewed.first().is_none_or(|oldest| next.is_past(*oldest)));
+        }
+        Ok(listed)
     }
 
     async fn resend_group(
@@ -227,7 +251,7 @@ impl Operator {
         for (row, length) in listed.into_iter().zip(lengths) {
             let mut skips = Vec::new();
             for (candidate, result) in handled.by_ref().take(length) {
-                if request.filter.is_not_arrived() {
+                if request.dry_run || request.filter.is_not_arrived() {
                     self.list_recipients(row, candidate, &result, request, page).await;
                 }
                 match result {
@@ -244,6 +268,7 @@ impl Operator {
             // An email counts once, even if its recipients get copies of several tries.
             if skips.len() < length {
                 page.counts.sent += 1;
+                page.ids.extend(request.dry_run.then_some(row.summary.id));
                 page.subjects.extend(request.dry_run.then(|| row.summary.subject.clone().unwrap_or_default()));
             } else if let Some(skip) = skips.first().filter(|_| request.filter.is_not_arrived()) {
                 page.counts.add_skipped(skip);
@@ -295,6 +320,7 @@ impl BulkResendPage {
         for warning in &later.warnings {
             self.warn(warning);
         }
+        self.ids.extend(later.ids);
         self.subjects.extend(later.subjects);
         self.resent.extend(later.resent);
         self.resent.truncate(MAX_LISTED_RECIPIENTS);
@@ -346,6 +372,7 @@ impl ResendCounts {
             ResendSkip::Sensitive => self.sensitive += 1,
             ResendSkip::NotAccepted
             | ResendSkip::Canceled
+            | ResendSkip::CanceledByApplication
             | ResendSkip::NeedsRetry
             | ResendSkip::MaybeSent
             | ResendSkip::MayHaveArrived(_)

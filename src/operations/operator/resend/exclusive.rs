@@ -273,6 +273,9 @@ impl<'a> Candidate<'a> {
         links: &CopyLinks,
         suppressed: &Suppressed,
     ) -> Result<Vec<RecipientIndex>, ResendSkip> {
+        if self.first.history().is_canceled_by_application() {
+            return Err(ResendSkip::CanceledByApplication);
+        }
         let facts = self.requested_recipients().into_iter().map(|(index, recipient)| RecipientFacts {
             index,
             is_delivered: self.first.history().reach(index) == Reach::Delivered,

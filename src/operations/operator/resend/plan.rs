@@ -65,6 +65,12 @@ impl ResendPlan {
     ) -> Result<Self, Violations> {
         let cause = match in_place_of {
             InPlaceOf::Recipient(named) if !contains(&first.recipients, named) => "is not a recipient of the message",
+            InPlaceOf::Recipient(named)
+                if to.is_some_and(|to| to.key() != named.key() && contains(&first.recipients, to)) =>
+            {
+                "cannot be corrected to another recipient of the message; to send it to that recipient again, leave \
+                 out whom it counts for"
+            }
             InPlaceOf::Unstated if is_another_address(first, to) => {
                 "is needed for a copy to another address: name the recipient whose address it corrects \
                  (--in-place-of), or set extra (--extra) if it counts for nobody"
@@ -120,7 +126,16 @@ impl ResendPlan {
             }
         }
         plan.warnings.extend(plan.retry_warning(first).map(str::to_owned));
-        plan.warnings.extend(plan.recipient_warnings(&all, in_place_of));
+        plan.warnings.extend(plan.recipient_warnings(&all));
+        for address in &plan.recipients {
+            if let Some(copy) = copies.any_standing_at(first.id, address) {
+                let address = address.as_str();
+                plan.warnings.push(format!("the email may arrive twice: {address} may have got its copy {copy}"));
+            }
+        }
+        if copies.is_canceled_by_application(first) {
+            plan.warnings.push("its application has canceled the email".to_owned());
+        }
         plan.warnings.extend(history_warning(first, links.latest_copy(first.id, &plan.covered_recipients)));
         plan
     }
@@ -139,7 +154,7 @@ impl ResendPlan {
         })
     }
 
-    fn recipient_warnings(&self, all: &[Recipient<'_>], in_place_of: &InPlaceOf) -> Vec<String> {
+    fn recipient_warnings(&self, all: &[Recipient<'_>]) -> Vec<String> {
         let mut warnings = Vec::new();
         let mut with_copy = all.iter().filter(|recipient| contains(&self.recipients, recipient.address));
         if let Some(Recipient { address, .. }) = with_copy.clone().find(|one| !contains(&self.not_reached, one.address))
@@ -149,13 +164,6 @@ impl ResendPlan {
         }
         if with_copy.any(|recipient| recipient.delivery.is_some_and(DeliveryEvent::is_dropped_for_complaint)) {
             warnings.push(ResendSkip::Complained.to_string());
-        }
-        if let InPlaceOf::Recipient(named) = in_place_of
-            && !contains(&self.counts_for, named)
-        {
-            let named = named.as_str();
-            warnings
-                .push(format!("this copy does not count for {named}, since it goes to one of the other recipients"));
         }
         warnings
     }
@@ -175,7 +183,7 @@ fn history_warning(first: &MessageStatus, earlier_copy: Option<MessageId>) -> Op
     if let Some(copy) = earlier_copy {
         return Some(format!("it was sent again before, as message {copy}"));
     }
-    if status::was_canceled(first) {
+    if status::was_canceled(first) && !first.history().is_canceled_by_application() {
         return Some("the first message had been canceled".to_owned());
     }
     status::has_expired(first).then(|| "the first message had expired, and may be out of date".to_owned())

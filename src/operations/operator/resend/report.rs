@@ -69,7 +69,7 @@ pub enum ResendStep {
     ResendLater,
     /// Only the application can send another email.
     AskApplication,
-    /// The email has arrived, as its history shows.
+    /// The email has arrived or is not wanted, as its history shows.
     ReadHistory,
 }
 
@@ -107,7 +107,7 @@ impl Operator {
                 Ok(_) => &ResendSkip::Suppressed,
                 Err(skip) => skip,
             };
-            if !request.omits_skipped && page.skipped.len() < MAX_LISTED_RECIPIENTS {
+            if request.filter.is_not_arrived() && !request.omits_skipped && page.skipped.len() < MAX_LISTED_RECIPIENTS {
                 // Copies may be stored already, so an error must not fail the call.
                 let advice = Box::pin(self.advise(first, index, &address, skip)).await;
                 let (reason, step) = advice.unwrap_or_else(|_| (reason(skip), ResendStep::ResendLater));
@@ -189,7 +189,9 @@ impl Operator {
         match skip {
             ResendSkip::AlreadySent => return Ok((reason(skip), ResendStep::Cancel)),
             ResendSkip::Unreadable => return Ok((reason(skip), ResendStep::AskApplication)),
-            ResendSkip::Delivered => return Ok((reason(skip), ResendStep::ReadHistory)),
+            ResendSkip::Delivered | ResendSkip::CanceledByApplication => {
+                return Ok((reason(skip), ResendStep::ReadHistory));
+            }
             _ => {}
         }
         let entries = self.find_suppressions(&first.client, std::slice::from_ref(address)).await?;

@@ -12,7 +12,7 @@ pub(super) enum Eligible {
     Accepted,
     /// Also those that got nothing. The store cancels a failed first message, so that no retry sends it too.
     Unsent,
-    /// Like `Unsent`, even if the message was canceled.
+    /// Like `Unsent`, even if an operator has canceled the message.
     UnsentOrCanceled,
 }
 
@@ -38,6 +38,8 @@ pub(crate) enum ResendSkip {
     NotAccepted,
     #[error("it was canceled; to send it anyway, send this one email again")]
     Canceled,
+    #[error("its application has canceled it")]
+    CanceledByApplication,
     #[error("it has failed, and has further recipients to reach; retry it")]
     NeedsRetry,
     #[error("it may have been sent; retry it if it has failed, or else send it again by its ID to that recipient")]

@@ -49,7 +49,9 @@ pub(super) fn candidates<'a>(
             ..Candidate::new(first, Vec::new())
         });
         candidate.recipients.push(index);
-        let skip = if listed.is_sent_again && copy.is_none() {
+        let skip = if row.is_canceled_by_application {
+            Some(ResendSkip::CanceledByApplication)
+        } else if listed.is_sent_again && copy.is_none() {
             Some(ResendSkip::AlreadySent)
         } else {
             skip_by_result(first, index, listed, filter)

@@ -113,7 +113,12 @@ fn copies(words: &str) -> Vec<LaterCopy> {
             is_closed: false,
             departure: None,
         });
-        let result = RecipientEmailResult { result: EmailResult::parse(result).expect("a result"), reason: "", copy };
+        let result = RecipientEmailResult {
+            result: EmailResult::parse(result).expect("a result"),
+            reason: "",
+            not_arrived_reason: None,
+            copy,
+        };
         LaterCopy { result, corrects_address: name.ends_with('!') }
     });
     copies.collect()

@@ -10,10 +10,7 @@ use super::{
     messages::{read_page_token, read_selection, unknown_token, write_page_token},
     read_page_size,
 };
-use crate::{
-    api::errors::{self, OrStatus as _},
-    contract::from_proto::has_condition,
-};
+use crate::api::errors::{self, OrStatus as _};
 
 /// While an erasure counts, its token has the hashes of the other people before this separator.
 const SEPARATOR: char = '.';
@@ -35,12 +32,6 @@ fn read_erased(request: &pb::EraseMessagesRequest) -> Result<Erased, Status> {
     // A process that does not know `selection` would erase all messages of the address. Without one, it refuses the call.
     if !request.address.is_empty() {
         return Err(errors::invalid_field("selection", "cannot be used together with address"));
-    }
-    if filter_of(request).is_some_and(|filter| !has_condition(filter)) {
-        return Err(errors::invalid_field(
-            "selection.filter",
-            "would erase every message; add a condition, such as a tag",
-        ));
     }
     read_selection(request.selection.clone()).map(Erased::Selection)
 }

@@ -27,7 +27,7 @@ use crate::{
         errors::{self, IntoStatus as _},
     },
     contract::{
-        from_proto::{time, unknown_enum_value},
+        from_proto::{has_condition, time, unknown_enum_value},
         to_proto,
     },
 };
@@ -163,23 +163,37 @@ fn attachment(attachment: Attachment) -> pb::Attachment {
     }
 }
 
+/// Refuses a filter without a condition. An empty field is none, so a caller who has no tag at hand would change every
+/// message.
 pub(super) fn read_selection(selection: Option<pb::MessageSelection>) -> Result<Selection, Status> {
+    if let Some(pb::MessageSelection { selection: Some(message_selection::Selection::Filter(filter)) }) = &selection
+        && !has_condition(filter)
+    {
+        let cause = "has no condition, so it would select every message; add one, such as a tag or a status";
+        return Err(errors::invalid_field("selection.filter", cause));
+    }
+    read_any_selection(selection)
+}
+
+pub(super) fn read_any_selection(selection: Option<pb::MessageSelection>) -> Result<Selection, Status> {
     match selection.and_then(|selection| selection.selection) {
         None => Err(errors::invalid_field("selection", "names neither ids nor a filter")),
-        Some(message_selection::Selection::Ids(ids)) => read_ids(&ids.message_ids).map(Selection::Ids),
+        Some(message_selection::Selection::Ids(ids)) => {
+            read_ids("selection.ids.message_ids", &ids.message_ids).map(Selection::Ids)
+        }
         Some(message_selection::Selection::Filter(filter)) => {
             Ok(Selection::Filter(read_filter("selection.filter", Some(filter))?.into()))
         }
     }
 }
 
-fn read_ids(message_ids: &[String]) -> Result<Vec<MessageId>, Status> {
-    check_count("selection.ids.message_ids", message_ids.len())?;
+pub(super) fn read_ids(field: &'static str, message_ids: &[String]) -> Result<Vec<MessageId>, Status> {
+    check_count(field, message_ids.len())?;
     let (mut ids, mut violations) = (Vec::new(), Violations::default());
     for (index, text) in message_ids.iter().enumerate() {
         match text.parse::<MessageId>() {
             Ok(id) => ids.push(id),
-            Err(error) => violations.add(format!("selection.ids.message_ids[{index}]"), format!("is {error}")),
+            Err(error) => violations.add(format!("{field}[{index}]"), format!("is {error}")),
         }
     }
     if violations.is_empty() { Ok(ids) } else { Err(violations.into_status()) }

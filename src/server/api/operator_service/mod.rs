@@ -209,7 +209,8 @@ impl OperatorService for OperatorApi {
         if !may_operate && !matches!(&selection, Selection::Ids(ids) if ids.len() == 1) {
             return Err(errors::scope_missing(ClientScope::Operate));
         }
-        let request = BulkRequest { selection, dry_run, include_outcome_unknown, is_from_list: from_list, limit: None };
+        let request =
+            BulkRequest { selection, dry_run, include_outcome_unknown, is_from_list: from_list, previewed: None };
         let skipped = if explain { self.operator().not_retryable(&request).await.or_status()? } else { Vec::new() };
         let is_preview = request.is_preview_of_ids();
         let result = self.operator().retry(&actor, request).await.or_status()?;
@@ -244,12 +245,14 @@ impl OperatorService for OperatorApi {
                 &mut selection
         {
             own_list::narrow(filter, owner, ClientScope::Operate)?;
+            // Its own name is no condition. `cancel_own` adds it again.
+            filter.client.clear();
         }
         let selection = messages::read_selection(selection)?;
         let request = BulkRequest { dry_run, ..BulkRequest::new(selection) };
         let is_preview = request.is_preview_of_ids();
         let result = match &owner {
-            Some(owner) => self.operator().cancel_own(owner, request).await.or_status()?,
+            Some(owner) => self.operator().cancel_own(&actor, owner, request).await.or_status()?,
             None => self.operator().cancel(&actor, request).await.or_status()?,
         };
         Ok(reply(pb::CancelMessagesResponse {
@@ -501,8 +504,11 @@ impl OperatorService for OperatorApi {
     ) -> Reply<pb::ReleaseRestoredMessagesResponse> {
         let (actor, pb::ReleaseRestoredMessagesRequest { selection, dry_run, include_outcome_unknown }) =
             split_actor(request);
-        let selection =
-            if selection.is_some() { messages::read_selection(selection)? } else { Selection::Filter(Box::default()) };
+        let selection = if selection.is_some() {
+            messages::read_any_selection(selection)?
+        } else {
+            Selection::Filter(Box::default())
+        };
         let request = BulkRequest { dry_run, include_outcome_unknown, ..BulkRequest::new(selection) };
         let is_preview = request.is_preview_of_ids();
         let result = self.operator().release(&actor, request).await.or_status()?;

@@ -1,7 +1,12 @@
 //! Parses the requests of `ResendMessage` and `ResendMessages`, and converts the results to protobuf. In both requests,
 //! the field `not_through` names a provider that must not send the copy.
 
-use postrider_email::{delivery::ProviderName, message::EmailAddress};
+use std::collections::BTreeSet;
+
+use postrider_email::{
+    delivery::ProviderName,
+    message::{EmailAddress, MessageId},
+};
 use postrider_operations::operator::{
     BulkResendPage, BulkResendRequest, InPlaceOf, ResendRequest, ResendResult, ResentRecipient, SkippedRecipient, input,
 };
@@ -53,13 +58,21 @@ pub(super) fn read_bulk_request(request: &pb::ResendMessagesRequest) -> Result<B
         dry_run: request.dry_run,
         from: messages::read_page_token(&list, &request.page_token)?,
         limit: (request.max_count > 0).then_some(request.max_count),
+        previewed: read_previewed(&request.message_ids)?,
         omits_resent: request.omit_resent_recipients,
         omits_skipped: request.omit_skipped_recipients,
     })
 }
 
+fn read_previewed(ids: &[String]) -> Result<Option<BTreeSet<MessageId>>, Status> {
+    if ids.is_empty() {
+        return Ok(None);
+    }
+    Ok(Some(BTreeSet::from_iter(messages::read_ids("message_ids", ids)?)))
+}
+
 pub(super) fn bulk_response(request: &pb::ResendMessagesRequest, page: BulkResendPage) -> pb::ResendMessagesResponse {
-    let BulkResendPage { counts, subjects, resent, skipped, warnings, next } = page;
+    let BulkResendPage { counts, ids, subjects, resent, skipped, warnings, next } = page;
     pb::ResendMessagesResponse {
         count: counts.sent,
         already_sent: counts.already_sent,
@@ -67,6 +80,7 @@ pub(super) fn bulk_response(request: &pb::ResendMessagesRequest, page: BulkResen
         expired: counts.expired,
         sensitive: counts.sensitive,
         other_skipped: counts.other,
+        message_ids: ids.iter().map(MessageId::to_string).collect(),
         subjects,
         resent_recipients: resent.into_iter().map(resent_recipient).collect(),
         skipped_recipients: skipped.into_iter().map(skipped_recipient).collect(),

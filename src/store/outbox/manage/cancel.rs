@@ -16,7 +16,7 @@ impl Outbox {
     /// Cancels messages as their application does, and returns the status of each, in input order. Returns `None` for
     /// unknown messages, and for those of other clients if `client` is given.
     ///
-    /// Runs one SQL statement and one transaction. It is safe to retry.
+    /// It also cancels their copies, and the copies of those. It is safe to retry.
     #[boxed]
     pub async fn cancel(
         &self,
@@ -56,8 +56,22 @@ impl Outbox {
         changes.retain(is_own);
         if mode == Mode::Write {
             self.trace_ends(&changes);
+            self.cancel_copies(changes.iter().filter_map(|change| MessageId::from_uuid(change.id).ok()).collect())
+                .await?;
         }
         Ok(changes)
+    }
+
+    /// A copy that was planned before a cancellation is not stored after it. So once a message is canceled, its copies
+    /// can be read without a lock.
+    async fn cancel_copies(&self, mut latest: Vec<MessageId>) -> Result<(), StoreError> {
+        while !latest.is_empty() {
+            let links = self.copy_links(&latest).await?;
+            latest = latest.iter().flat_map(|first| links.direct_copies(*first)).collect();
+            let cancel = |change: &mut Change| change.apply(Event::Canceled(Canceler::Application));
+            self.trace_ends(&self.change("cancel", &change::uuids(&latest), Mode::Write, cancel).await?);
+        }
+        Ok(())
     }
 
     /// Cancels messages of any client as an operator does, and also their automatic copies that are still to be made.

@@ -24,21 +24,16 @@ pub struct RetryOptions {
     /// The maximum total wait of the messages, counted from this retry.
     pub longest_wait: Duration,
     pub mode: Mode,
-    /// The maximum number of messages to retry.
-    pub limit: Option<u64>,
 }
 
 impl Outbox {
     /// Retries these messages, lowest ID first, and returns those that it has looked at. Runs one transaction for every
     /// few hundred. After a lost reply, the messages of the first try count as skipped.
     #[boxed]
-    pub async fn retry(&self, ids: &[MessageId], mut options: RetryOptions) -> Result<Vec<Change>, StoreError> {
+    pub async fn retry(&self, ids: &[MessageId], options: RetryOptions) -> Result<Vec<Change>, StoreError> {
         let mut all = Vec::new();
         for ids in &change::batches(&change::uuids(ids)) {
-            let changes = self.database.general_pool.with_retries("retry", || self.try_retry(ids, options)).await?;
-            let retried = changes.iter().filter(|change| change.is_applied()).count() as u64;
-            options.limit = options.limit.map(|limit| limit - retried);
-            all.extend(changes);
+            all.extend(self.database.general_pool.with_retries("retry", || self.try_retry(ids, options)).await?);
         }
         Ok(all)
     }
@@ -47,9 +42,8 @@ impl Outbox {
         let (mut tx, mut changes) = change::begin(&self.database, ids, options.mode, Extent::History).await?;
         let links = copy_links::read(&mut tx, &copy_links::failed_among(&changes)).await?;
         let relatives = change::read(&mut tx, &change::uuids(&links.relatives()), Extent::History).await?;
-        let mut left = options.limit.unwrap_or(u64::MAX);
         for change in &mut changes {
-            let Some(id) = MessageId::from_uuid(change.id).ok().filter(|_| left > 0) else { continue };
+            let Ok(id) = MessageId::from_uuid(change.id) else { continue };
             let copied = links.copied(id, change.message.history());
             let is_served =
                 |one: &RecipientIndex| links.copies_for(id, *one).iter().any(|copy| stands(copy, &relatives));
@@ -61,7 +55,6 @@ impl Outbox {
                 served: &Vec::from_iter(copied.iter().copied().filter(is_served)),
                 copied: &copied,
             }));
-            left -= u64::from(change.is_applied());
         }
         self.commit(tx, &mut changes, options.mode).await.map(|()| changes)
     }

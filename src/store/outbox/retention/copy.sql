@@ -3,8 +3,8 @@
 -- transaction.
 --
 -- `expire_day.rs` replaces the placeholders in capitals. They stand for the two partitions of the day, the first ids of
--- this day and the next, and the cutoff time: messages that finished at or after it are kept. `day.*` also selects any
--- columns that later migrations add.
+-- this day and the next, and the cutoff time: messages that finished at or after it are kept, and so are those that were
+-- scheduled for then. `day.*` also selects any columns that later migrations add.
 create temporary table staying_message on commit drop as
 select day.*
 from (
@@ -12,10 +12,14 @@ from (
     from pending
     where id >= 'FIRST'
         and id < 'NEXT'
-    union all
+    union
     select message_id
     from EVENTS
     where finished_at >= 'KEPT_SINCE'
+    union
+    select id
+    from MESSAGES
+    where send_at >= 'KEPT_SINCE'
 ) as staying
 join MESSAGES as day on day.id = staying.id;
 

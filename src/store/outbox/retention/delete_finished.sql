@@ -1,10 +1,11 @@
--- Deletes a batch of a day's messages that finished before the cutoff time, with their history. Returns their number.
+-- Deletes a batch of a day's messages that are past retention, with their history. Returns their number.
 --
 -- The placeholders in capitals are those of `expire_day.sql`. One more stands for the size of the batch.
 with past_retention as materialized (
     select message_id as id, status
     from EVENTS
     where finished_at < 'KEPT_SINCE'
+        and not exists (select from MESSAGES where id = message_id and send_at >= 'KEPT_SINCE')
     order by finished_at
     limit BATCH
     for update skip locked

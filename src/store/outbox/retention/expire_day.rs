@@ -220,9 +220,17 @@ fn count_dropped(rows: &[PgRow]) -> sqlx::Result<u64> {
     Ok(u64::try_from(removed).unwrap_or(0))
 }
 
-/// Whether a message of the day was finished before `cutoff_day`.
+/// Whether a message of the day was finished before `cutoff_day`, and not scheduled for that day or later.
 async fn has_any_past_retention(tx: &mut Tx, day: Day, cutoff_day: Day) -> sqlx::Result<bool> {
-    let sql = format!("select exists (select from {} where finished_at < $1)", day.table("event"));
+    let (messages, events) = (day.table("message"), day.table("event"));
+    let sql = format!(
+        "select exists (
+            select
+            from {events}
+            where finished_at < $1
+                and not exists (select from {messages} where id = message_id and send_at >= $1)
+        )"
+    );
     sqlx::query_scalar(AssertSqlSafe(sql)).bind(cutoff_day.start()).persistent(false).fetch_one(tx).await
 }
 
@@ -230,8 +238,16 @@ async fn has_any_past_retention(tx: &mut Tx, day: Day, cutoff_day: Day) -> sqlx:
 /// only up to one more than the day's total. That many already show that most messages must be kept.
 async fn count_kept(tx: &mut Tx, day: Day, cutoff_day: Day) -> sqlx::Result<(i64, i64)> {
     let (total, pending) = tally_of(&mut *tx, day).await?;
-    let sql =
-        format!("select count(*) from (select from {} where finished_at >= $1 limit $2) as recent", day.table("event"));
+    let (messages, events) = (day.table("message"), day.table("event"));
+    let sql = format!(
+        "select count(*)
+        from (
+            select from {events} where finished_at >= $1
+            union all
+            select from {messages} join {events} on message_id = id where send_at >= $1 and finished_at < $1
+            limit $2
+        ) as recent"
+    );
     let recent: i64 = sqlx::query_scalar(AssertSqlSafe(sql))
         .bind(cutoff_day.start())
         .bind(total.max(0) + 1)

@@ -1,6 +1,6 @@
 -- Empties the partitions of a day and puts back the messages that must be kept: unfinished messages, and messages that
--- finished too recently. Both kinds are found through an index, so the other rows are not read. Returns how many
--- messages were removed.
+-- finished or were due too recently. Each kind is found through an index, so the other rows are not read. Returns how
+-- many messages were removed.
 --
 -- These statements run while both tables are locked, so no message of the day can be added or finished meanwhile. A
 -- message whose settlement waits for the lock is still in `pending`, and is kept.
@@ -11,10 +11,14 @@ select id
 from pending
 where id >= 'FIRST'
     and id < 'NEXT'
-union all
+union
 select message_id
 from EVENTS
-where finished_at >= 'KEPT_SINCE';
+where finished_at >= 'KEPT_SINCE'
+union
+select id
+from MESSAGES
+where send_at >= 'KEPT_SINCE';
 
 -- Since the copy was made, messages may have been added or removed.
 insert into staying_message

@@ -93,7 +93,8 @@ impl RetentionJob {
     /// Removes what is past retention by the database's time. Days that other sessions use are left to the next run.
     ///
     /// A day is past retention once it ended at least `retention.finished` ago. A message of such a day is removed if
-    /// the day on which it finished is past retention too.
+    /// the day on which it finished is past retention too, and so is that of its `send_at`. A canceled reminder thus keeps
+    /// its idempotency key for as long as its application may repeat the request.
     #[boxed]
     pub async fn run_once(&mut self) -> Result<RetentionResult, StoreError> {
         let now = self.outbox.database.read_time().await?;

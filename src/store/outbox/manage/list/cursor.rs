@@ -31,6 +31,16 @@ impl PageCursor {
         Self { phase, below, whole_below: None }
     }
 
+    /// The position from which a list continues with this message.
+    pub fn at(id: MessageId) -> Self {
+        Self::new(Phase::Remaining, Uuid::from_u128(id.as_uuid().as_u128() + 1))
+    }
+
+    /// Whether a list without a search has left this message behind.
+    pub fn is_past(self, id: MessageId) -> bool {
+        self.below <= id.as_uuid()
+    }
+
     /// Rebuilds a cursor from the result of [`Self::into_parts`]. Returns `None` unless the bytes are one or two ids.
     pub fn from_parts(phase: Phase, ids: &[u8]) -> Option<Self> {
         let (&below, rest) = ids.split_first_chunk::<16>()?;

@@ -266,7 +266,7 @@ where (statuses is null or state.status = any (statuses::status[]))
         else true
     end
     and case is_canceled
-        when true then has_relatives or state.status in ('CANCELED', 'SUCCESS_SENT') and not is_accepted_for_all
+        when true then may_be_missed
         when false then state.status <> 'CANCELED' or has_relatives
         else true
     end
