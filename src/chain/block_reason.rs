@@ -72,7 +72,7 @@ impl Chain {
         let demand = LimitDemand {
             recipients: call.recipients,
             is_bulk: call.priority == Priority::Bulk,
-            is_awaited: offer.urgency(self.clock.now()) == Urgency::Awaited,
+            is_awaited: offer.urgency() == Urgency::Awaited,
         };
         let is_ignored = |name: &&ProviderName| !offer.copy_limit.copies.awaits_signs_from(name);
         let mut ignored = Vec::from_iter(self.provider_names().filter(is_ignored).cloned());

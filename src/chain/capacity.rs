@@ -98,7 +98,7 @@ impl Chain {
 
     /// Whether a message need not wait behind the messages that queue for the first provider.
     pub fn may_overtake(&self, message: &Message) -> bool {
-        let urgency = message.urgency(message.expire_at, message.accepted_at);
+        let urgency = message.urgency(message.expire_at);
         if urgency < Urgency::PassesRateLimit {
             return false;
         }

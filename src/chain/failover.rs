@@ -214,7 +214,7 @@ impl FailoverRound {
         let now = provider.now();
         let is_limited_by_rate = || self.chain.is_limited_by_rate(provider);
         let waited = Duration::try_from(now - self.offer.times.due_since).unwrap_or_default();
-        let time_left = match self.offer.urgency(now) {
+        let time_left = match self.offer.urgency() {
             _ if !self.passed_over.providers.is_empty() => return None,
             Urgency::Ordinary | Urgency::Urgent => return None,
             Urgency::PassesRateLimit if !is_limited_by_rate() => return None,
@@ -234,7 +234,7 @@ impl FailoverRound {
             attempts: &self.round.attempts,
             may_continue: !self.offered.is_empty(),
             prefers_duplicate_to_delay: may_resend
-                && self.offer.urgency(now) >= Urgency::Urgent
+                && self.offer.urgency() >= Urgency::Urgent
                 && !self.offer.earlier.has_unknown_outcome,
             expires_in: self.offer.times.expire_at.map(|at| (at - now).try_into().unwrap_or_default()),
             slow_after: self.offer.demotion_policy.slow_after,
@@ -245,7 +245,7 @@ impl FailoverRound {
 
     /// What the provider's admission needs to know about this message.
     fn call_context(&self, provider: &ManagedProvider) -> CallContext<'_> {
-        let urgency = self.offer.urgency(provider.now());
+        let urgency = self.offer.urgency();
         let may_resend = self.offer.message.unknown_outcome == UnknownOutcome::Resend;
         let call = CallContext {
             is_retry: self.offer.earlier.preference(provider.name()) == Preference::First,
@@ -497,7 +497,7 @@ impl FailoverRound {
     fn waits_out_throttle(&self, provider: &ManagedProvider, attempt: &Attempt) -> bool {
         self.chain.has_limited_backup(provider)
             && !self.chain.overflows(provider)
-            && self.offer.urgency(provider.now()) < Urgency::PassesRateLimit
+            && self.offer.urgency() < Urgency::PassesRateLimit
             && !attempt.outcome.verdicts.iter().any(|(_, verdict)| verdict.is_throttle_at_rcpt)
     }
 

@@ -57,8 +57,8 @@ pub struct EarlierRounds {
 }
 
 impl Offer {
-    pub(crate) fn urgency(&self, now: OffsetDateTime) -> Urgency {
-        self.message.urgency(self.times.expire_at, now)
+    pub(crate) fn urgency(&self) -> Urgency {
+        self.message.urgency(self.times.expire_at)
     }
 
     /// Whether the message is a copy that must not go through this provider.

@@ -67,6 +67,19 @@ async fn bulk_moves_on_at_four_fifths_and_the_rest_at_the_limit_and_neither_is_a
 }
 
 #[tokio::test]
+async fn a_code_asks_for_the_reserve_and_a_reminder_that_expires_as_soon_does_not() {
+    let now = OffsetDateTime::now_utc();
+    for (accepted_at, is_awaited) in [(now, true), (now - Duration::DAY, false)] {
+        let limited = Limited::new(&[], MockAttemptLog::default());
+        limited.set_count(10);
+        let mut offer = offer_of(Message { accepted_at, scheduled_for: Some(now), ..message(1) });
+        offer.times.expire_at = Some(now + Duration::minutes(30));
+        let round = limited.test.send(offer.with_log(limited.log.clone())).await;
+        assert_eq!(round.block_reason.unwrap().limit_demand.unwrap().is_awaited, is_awaited);
+    }
+}
+
+#[tokio::test]
 async fn only_accepted_recipients_count() {
     use OutcomeClass::{Accepted, Deferred, OutcomeUnknown, RecipientRejected};
     let limited = Limited::new(&[], MockAttemptLog::default());

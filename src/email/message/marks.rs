@@ -7,7 +7,8 @@ use time::OffsetDateTime;
 
 use super::{Message, Priority, SubjectPrivacy};
 
-/// Somebody waits for an email that expires this soon.
+/// Somebody waits for an email that expires this soon after its acceptance, as for a sign-in code. Nobody waits for a
+/// reminder that was scheduled last week, or for the last email of a mailing, however close its expiry has come.
 const AWAITED_WITHIN: Duration = Duration::from_hours(1);
 
 /// Says that an email is sensitive only because all emails of its client are. It may be a reset or part of a mailing.
@@ -43,9 +44,10 @@ impl Message {
         if self.is_marked_itself() { Priority::High } else { Priority::Normal }
     }
 
-    pub fn urgency(&self, expire_at: Option<OffsetDateTime>, now: OffsetDateTime) -> Urgency {
-        let expires_soon = expire_at.is_some_and(|at| at <= now + AWAITED_WITHIN);
-        if self.priority == Priority::High || self.is_marked_itself() || expires_soon {
+    pub fn urgency(&self, expire_at: Option<OffsetDateTime>) -> Urgency {
+        let expires_soon = expire_at.is_some_and(|at| at <= self.accepted_at + AWAITED_WITHIN);
+        let is_marked_by_expiry = expires_soon && self.priority != Priority::Bulk;
+        if self.priority == Priority::High || self.is_marked_itself() || is_marked_by_expiry {
             return Urgency::Awaited;
         }
         match self.blanket_mark {
@@ -64,5 +66,32 @@ impl Message {
     pub fn shown_subject(&self, now: OffsetDateTime) -> String {
         let privacy = SubjectPrivacy::new(self.sensitive, self.blanket_mark.is_some(), self.first_due_at(), now);
         privacy.show(&self.email.subject, self.phrase.as_deref().or(self.email.document_type.as_deref()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::message::{ClientId, Email, EmailAddress, Mailbox};
+
+    #[test]
+    fn an_expiry_is_a_mark_only_within_an_hour_of_the_acceptance_and_not_for_bulk() {
+        let mailbox = || Mailbox { name: None, address: EmailAddress::parse("ada@example.org").unwrap() };
+        let accepted_at = OffsetDateTime::UNIX_EPOCH;
+        let after = |minutes: u64| accepted_at + Duration::from_mins(minutes);
+        // The minutes from the acceptance to `send_at`, and to `expire_at`.
+        for (priority, due, expiry, expected) in [
+            (Priority::Normal, None, None, Urgency::Ordinary),
+            (Priority::Normal, None, Some(60), Urgency::Awaited),
+            (Priority::Normal, None, Some(61), Urgency::Ordinary),
+            (Priority::Normal, Some(5), Some(15), Urgency::Awaited),
+            (Priority::Normal, Some(7_200), Some(7_210), Urgency::Ordinary),
+            (Priority::Bulk, None, Some(10), Urgency::Ordinary),
+            (Priority::High, Some(7_200), Some(7_210), Urgency::Awaited),
+        ] {
+            let message = Message::new(ClientId::new("shop"), accepted_at, Email::new(mailbox(), vec![mailbox()]));
+            let message = Message { priority, scheduled_for: due.map(after), ..message };
+            assert_eq!(message.urgency(expiry.map(after)), expected, "{priority:?} {due:?} {expiry:?}");
+        }
     }
 }

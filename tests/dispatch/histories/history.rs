@@ -319,7 +319,8 @@ impl Email {
     }
 
     pub fn is_urgent(&self) -> bool {
-        self.priority == Priority::High || self.valid_for.is_some_and(|time| time <= HOUR)
+        let expires_soon = self.valid_for.is_some_and(|time| time <= HOUR);
+        self.priority == Priority::High || (self.priority == Priority::Normal && expires_soon)
     }
 }
 
@@ -378,8 +379,8 @@ impl History {
             providers.push(Account { limits: generator.limits(&[limit]), ..generator.account() });
         }
         let interval = generator.pick(&[Duration::ZERO, SECOND, 10 * SECOND]);
-        // The expiry is too far away to be a mark in that half hour.
-        let mailing = (0..40).map(|n| Email { valid_for: Some(90 * MINUTE), ..Email::ordinary(MINUTE + interval * n) });
+        // The expiry is no mark, although it is less than an hour away for most of that half hour.
+        let mailing = (0..40).map(|n| Email { valid_for: Some(61 * MINUTE), ..Email::ordinary(MINUTE + interval * n) });
         let mut emails = Vec::from_iter(mailing);
         emails.push(Email::sign_in_code(generator.time(2 * MINUTE..10 * MINUTE)));
         emails.push(Email::sign_in_code(20 * MINUTE));
