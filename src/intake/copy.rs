@@ -21,6 +21,7 @@ use super::{
     Caller, Error, Intake, RequestParser,
     fingerprint::{copy_fingerprint, hash_copy_key},
     parse_requests,
+    quotas::quota_key,
 };
 
 /// How a copy differs from the first message.
@@ -90,7 +91,7 @@ impl Intake {
         let mut indexes = Vec::new();
         let mut within_quota = Vec::new();
         for (index, copy) in copies.into_iter().enumerate() {
-            match quotas.count(&copy.new.message.client, &self.outbox).await {
+            match quotas.count(&quota_key(&copy.new.message), &self.outbox).await {
                 Ok(()) => {
                     indexes.push(index);
                     within_quota.push(copy);
@@ -104,7 +105,7 @@ impl Intake {
             let result = stored.as_ref().map(|stored| stored[position]).map_err(|error| Error::Outbox(error.clone()));
             match &result {
                 Ok(CopyResult::Stored { lane, .. }) => self.notifier.accepted(*lane, copy.new.send_at),
-                _ => quotas.refund(&copy.new.message.client, &self.outbox).await,
+                _ => quotas.refund(&quota_key(&copy.new.message), &self.outbox).await,
             }
             results[indexes[position]] = result;
         }

@@ -51,6 +51,7 @@ use fingerprint::{fingerprint, redacted_fingerprint};
 pub use mime::DERIVED_KEY_PREFIX;
 pub use postrider_email::policy::MimeRequest;
 pub use protocol::Protocol;
+use quotas::quota_key;
 use recipient_counts::RecipientCounts;
 pub use recipient_counts::RecipientLimited;
 pub use refusal_log::RefusalLog;
@@ -325,24 +326,25 @@ impl Intake {
             (rules.quotas.clone(), rules.policies.for_client(&client).emails_per_recipient_per_hour())
         };
 
-        let recipients = match self.recipient_counts.reserve(&client, &new.message.email, limit).await {
+        let recipients = match self.recipient_counts.reserve(&new.message, limit).await {
             Ok(recipients) => recipients,
             Err(refusal) => {
                 let earlier = self.queue.find_earlier(&new).await?;
                 if earlier.is_none() {
-                    self.recipient_counts.record_refusal(&client, &new.message.email, refusal);
+                    self.recipient_counts.record_refusal(&new.message, refusal);
                 }
                 return earlier.ok_or(Error::RecipientLimited(refusal));
             }
         };
-        if let Err(refusal) = quotas.count(&client, &self.outbox).await {
+        let quota = quota_key(&new.message);
+        if let Err(refusal) = quotas.count(&quota, &self.outbox).await {
             drop(recipients);
             return self.queue.find_earlier(&new).await?.ok_or(refusal);
         }
 
         let receipt = self.queue.commit(new, origin, Some(recipients)).await;
         if !matches!(receipt, Ok(Receipt { accepted: AcceptResult::New, .. })) {
-            quotas.refund(&client, &self.outbox).await;
+            quotas.refund(&quota, &self.outbox).await;
         }
         receipt
     }

@@ -2,13 +2,16 @@
 //!
 //! The quota applies to all processes together: the database holds the count. Each process reserves a number of
 //! messages in advance, counts them down in memory, and returns those that it does not use.
+//!
+//! Messages for later days have a second count with the same limit. So a client that schedules a term's reminders can
+//! still send today's password resets, and a loop that schedules emails is stopped too.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use futures_util::future::join_all;
 use postrider_config as config;
-use postrider_email::message::ClientId;
-use postrider_store::{Outbox, QuotaReservation, StoreError};
+use postrider_email::message::{ClientId, Message};
+use postrider_store::{Outbox, QuotaKey, QuotaReservation, StoreError};
 use time::OffsetDateTime;
 use tokio::{
     sync::{Mutex, OwnedMutexGuard},
@@ -29,7 +32,7 @@ const FINAL_RELEASE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The quotas of all clients that have one. Clones share them.
 #[derive(Clone, Debug)]
-pub(super) struct Quotas(Arc<BTreeMap<String, Quota>>);
+pub(super) struct Quotas(Arc<BTreeMap<QuotaKey, Quota>>);
 
 #[derive(Debug)]
 struct Quota {
@@ -60,19 +63,19 @@ impl ReservedQuota {
     }
 
     /// Starts a task that returns the reservation once it is idle, unless one is running.
-    fn spawn_release_task(&mut self, shared: &Arc<Mutex<ReservedQuota>>, client: &ClientId, outbox: &Outbox) {
+    fn spawn_release_task(&mut self, shared: &Arc<Mutex<ReservedQuota>>, key: &QuotaKey, outbox: &Outbox) {
         if !self.has_release_task {
             self.has_release_task = true;
-            tokio::spawn(release_when_unused(shared.clone(), client.clone(), outbox.clone()));
+            tokio::spawn(release_when_unused(shared.clone(), key.clone(), outbox.clone()));
         }
     }
 
     /// Gives the reservation back to the outbox. If that fails, the client loses it for that day.
-    async fn release(&mut self, client: &ClientId, outbox: &Outbox) {
+    async fn release(&mut self, key: &QuotaKey, outbox: &Outbox) {
         let Some(reservation) = self.reservation.take().filter(|reservation| reservation.messages > 0) else { return };
-        if let Err(error) = outbox.release_quota(client, reservation).await {
+        if let Err(error) = outbox.release_quota(key, reservation).await {
             tracing::warn!(
-                client = client.as_str(),
+                client = key.client.as_str(),
                 messages = reservation.messages,
                 %error,
                 "unused quota could not be returned; the client loses it for today"
@@ -85,11 +88,11 @@ impl Quota {
     /// Reserves more of the quota in the database. This finishes even if the caller disconnects.
     async fn reserve_more(
         &self,
-        client: &ClientId,
+        key: &QuotaKey,
         outbox: &Outbox,
         mut reserved: OwnedMutexGuard<ReservedQuota>,
     ) -> Result<OwnedMutexGuard<ReservedQuota>, Error> {
-        let client = client.clone();
+        let key = key.clone();
         let outbox = outbox.clone();
         let per_day = self.per_day;
         let shared = self.reserved.clone();
@@ -97,25 +100,25 @@ impl Quota {
         let task = tokio::spawn(async move {
             if reserved.per_day != per_day {
                 reserved.per_day = per_day;
-                reserved.release(&client, &outbox).await;
+                reserved.release(&key, &outbox).await;
             }
-            reserved.reservation = Some(outbox.reserve_quota(&client, per_day).await?);
+            reserved.reservation = Some(outbox.reserve_quota(&key, per_day).await?);
             reserved.used_at = Instant::now();
-            reserved.spawn_release_task(&shared, &client, &outbox);
+            reserved.spawn_release_task(&shared, &key, &outbox);
             Ok::<_, StoreError>(reserved)
         });
         Ok(task.await.map_err(|_| Error::Panicked)??)
     }
 }
 
-async fn release_when_unused(shared: Arc<Mutex<ReservedQuota>>, client: ClientId, outbox: Outbox) {
+async fn release_when_unused(shared: Arc<Mutex<ReservedQuota>>, key: QuotaKey, outbox: Outbox) {
     let mut delay = IDLE_TIMEOUT;
     loop {
         sleep(delay).await;
         let mut reserved = shared.lock().await;
         delay = IDLE_TIMEOUT.saturating_sub(reserved.used_at.elapsed());
         if delay.is_zero() {
-            reserved.release(&client, &outbox).await;
+            reserved.release(&key, &outbox).await;
             reserved.has_release_task = false;
             return;
         }
@@ -127,9 +130,12 @@ impl Quotas {
         let mut quotas = BTreeMap::new();
         for (name, client) in clients {
             let Some(per_day) = client.messages_per_day else { continue };
-            let reserved =
-                ReservedQuota { reservation: None, per_day, used_at: Instant::now(), has_release_task: false };
-            quotas.insert(name.clone(), Quota { per_day, reserved: Arc::new(Mutex::new(reserved)) });
+            for is_for_later_days in [false, true] {
+                let key = QuotaKey { client: ClientId::new(name), is_for_later_days };
+                let reserved =
+                    ReservedQuota { reservation: None, per_day, used_at: Instant::now(), has_release_task: false };
+                quotas.insert(key, Quota { per_day, reserved: Arc::new(Mutex::new(reserved)) });
+            }
         }
         Self(Arc::new(quotas))
     }
@@ -137,20 +143,20 @@ impl Quotas {
     /// Returns these quotas with the reservations of `earlier`, so that a reload keeps them.
     pub(super) fn with_reservations_of(&self, earlier: &Self) -> Self {
         let mut quotas = BTreeMap::new();
-        for (name, quota) in self.0.iter() {
-            let reserved = earlier.0.get(name).unwrap_or(quota).reserved.clone();
-            quotas.insert(name.clone(), Quota { per_day: quota.per_day, reserved });
+        for (key, quota) in self.0.iter() {
+            let reserved = earlier.0.get(key).unwrap_or(quota).reserved.clone();
+            quotas.insert(key.clone(), Quota { per_day: quota.per_day, reserved });
         }
         Self(Arc::new(quotas))
     }
 
     /// Counts a message. Fails if the client's quota for today is used up.
-    pub(super) async fn count(&self, client: &ClientId, outbox: &Outbox) -> Result<(), Error> {
-        let Some(quota) = self.0.get(client.as_str()) else { return Ok(()) };
+    pub(super) async fn count(&self, key: &QuotaKey, outbox: &Outbox) -> Result<(), Error> {
+        let Some(quota) = self.0.get(key) else { return Ok(()) };
         let now = outbox.clock().now();
         let mut reserved = quota.reserved.clone().lock_owned().await;
         if !reserved.is_usable(now.date()) || reserved.per_day != quota.per_day {
-            reserved = quota.reserve_more(client, outbox, reserved).await?;
+            reserved = quota.reserve_more(key, outbox, reserved).await?;
         }
 
         let Some(reservation) = reserved.reservation.filter(|reservation| reservation.messages > 0) else {
@@ -164,8 +170,8 @@ impl Quotas {
     }
 
     /// Undoes [`count`](Self::count) for a message that was not stored.
-    pub(super) async fn refund(&self, client: &ClientId, outbox: &Outbox) {
-        let Some(quota) = self.0.get(client.as_str()) else { return };
+    pub(super) async fn refund(&self, key: &QuotaKey, outbox: &Outbox) {
+        let Some(quota) = self.0.get(key) else { return };
         let today = outbox.clock().now().date();
         let mut reserved = quota.reserved.lock().await;
         let messages = reserved
@@ -173,18 +179,24 @@ impl Quotas {
             .filter(|reservation| reservation.day == today)
             .map_or(0, |reservation| reservation.messages);
         reserved.reservation = Some(QuotaReservation { day: today, messages: messages + 1 });
-        reserved.spawn_release_task(&quota.reserved, client, outbox);
+        reserved.spawn_release_task(&quota.reserved, key, outbox);
     }
 
     /// Gives all reservations back to the outbox when the process stops.
     pub(super) async fn release(&self, outbox: &Outbox) {
-        let releases = self.0.iter().map(|(client, quota)| async move {
-            quota.reserved.lock().await.release(&ClientId::new(client), outbox).await;
+        let releases = self.0.iter().map(|(key, quota)| async move {
+            quota.reserved.lock().await.release(key, outbox).await;
         });
         if timeout(FINAL_RELEASE_TIMEOUT, join_all(releases)).await.is_err() {
             tracing::warn!("unused quota could not be returned in time; the clients lose it for today");
         }
     }
+}
+
+/// The count that a message belongs to. Days are those of UTC.
+pub(super) fn quota_key(message: &Message) -> QuotaKey {
+    let is_for_later_days = message.first_due_at().to_utc().date() > message.accepted_at.to_utc().date();
+    QuotaKey { client: message.client.clone(), is_for_later_days }
 }
 
 /// The time until the quota is reset, at midnight UTC.
@@ -196,6 +208,8 @@ fn until_tomorrow(now: OffsetDateTime) -> Duration {
 #[cfg(test)]
 mod tests {
     use std::net::TcpListener;
+
+    use postrider_email::message::{Email, EmailAddress, Mailbox};
 
     use super::*;
 
@@ -211,8 +225,8 @@ mod tests {
         .outbox;
         let client = config::Client { messages_per_day: Some(5), ..config::Client::default() };
         let quotas = Quotas::new(&CLIENTS.map(|name| (name.to_owned(), client.clone())).into());
-        for client in CLIENTS {
-            quotas.refund(&ClientId::new(client), &outbox).await;
+        for key in quotas.0.keys() {
+            quotas.refund(key, &outbox).await;
         }
         (silent, outbox, quotas)
     }
@@ -229,8 +243,20 @@ mod tests {
     async fn refunded_quota_is_returned_for_other_processes() {
         let (_silent, _outbox, quotas) = with_unused_quotas().await;
         sleep(IDLE_TIMEOUT * 2).await;
-        for client in CLIENTS {
-            assert_eq!(quotas.0[client].reserved.lock().await.reservation, None, "{client}");
+        for (key, quota) in quotas.0.iter() {
+            assert_eq!(quota.reserved.lock().await.reservation, None, "{key:?}");
+        }
+    }
+
+    #[test]
+    fn only_a_message_for_a_later_day_has_the_second_count() {
+        let mailbox = || Mailbox { name: None, address: EmailAddress::parse("ada@example.org").unwrap() };
+        let at = |hours: u64| OffsetDateTime::UNIX_EPOCH + Duration::from_hours(hours);
+        // The message is accepted at noon of the second day.
+        for (send_at, expected) in [(None, false), (Some(1), false), (Some(47), false), (Some(48), true)] {
+            let message = Message::new(ClientId::new("shop"), at(36), Email::new(mailbox(), vec![mailbox()]));
+            let message = Message { scheduled_for: send_at.map(at), ..message };
+            assert_eq!(quota_key(&message).is_for_later_days, expected, "{send_at:?}");
         }
     }
 }

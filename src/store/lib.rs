@@ -64,10 +64,10 @@ pub use outbox::{
     LANE_WAIT_INTERVAL, LONG_HISTORIES_PER_READ, Lane, LaneBacklog, LaneClaim, LaneDue, LaneId, LaneMode, LaneResult,
     LastProvider, Lease, LeaseStatus, ListQuery, Listed, Marker, MessageRead, MessageStatus, Metadata, Mode, NewCopy,
     NewMessage, NewRow, OldestWaiting, Outbox, Page, PageCursor, PageTokenKey, PartitionStatus, PartlySentGroup, Phase,
-    QuotaReservation, RecipientCopy, RefusedRequest, ReleaseOptions, Remaining, RetentionBacklog, RetentionJob,
-    RetentionResult, RetryOptions, RowContent, SearchFields, SearchText, Selector, SettleResult, Settlement,
-    ShortHistories, StatusSnapshot, StatusVersion, StoredMessages, Subjects, Summary, UnblockedLane, UnsentGroup, Wait,
-    WaitingSender, WrongAddresses, encode_content, max_wait_for_memory, with_call_timeout,
+    QuotaKey, QuotaReservation, RecipientCopy, RefusedRequest, ReleaseOptions, Remaining, RetentionBacklog,
+    RetentionJob, RetentionResult, RetryOptions, RowContent, SearchFields, SearchText, Selector, SettleResult,
+    Settlement, ShortHistories, StatusSnapshot, StatusVersion, StoredMessages, Subjects, Summary, UnblockedLane,
+    UnsentGroup, Wait, WaitingSender, WrongAddresses, encode_content, max_wait_for_memory, with_call_timeout,
 };
 pub use refused_emails::{EmailSummary, NewRefusal, RefusedEmail, RefusedEmails};
 pub use sessions::SessionStore;

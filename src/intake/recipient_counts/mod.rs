@@ -2,6 +2,9 @@
 //!
 //! Each process counts for itself, and keeps only keyed hashes of addresses. Bcc recipients are counted only if the
 //! email has no To or Cc, because some clients send every email to an archive by Bcc.
+//!
+//! The emails that are scheduled for a later hour have a count for each such hour. So 26 weekly lessons are no loop, and
+//! leave room for today's password reset. Like any count, it is kept for an hour after its first email.
 
 mod table;
 #[cfg(test)]
@@ -15,7 +18,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use postrider_email::message::{ClientId, Email, MessageId};
+use postrider_email::message::{ClientId, Message, MessageId};
 use postrider_monitoring::problem::{Problem, ProblemCode, ProblemSubject, Severity};
 use postrider_primitives::plural::counted;
 use time::OffsetDateTime;
@@ -114,27 +117,26 @@ impl RecipientCounts {
     /// address, or 0 for no limit. It may wait for the commits of other emails to the same address.
     pub(super) async fn reserve(
         &self,
-        client: &ClientId,
-        email: &Email,
+        message: &Message,
         limit: u32,
     ) -> Result<RecipientReservation, RecipientLimited> {
-        let keys = self.keys(client, email);
+        let keys = self.keys(message);
         let is_held = limit > 0;
         if is_held {
             self.hold(&keys, limit).await?;
         }
-        Ok(RecipientReservation { counts: self.clone(), client: client.clone(), keys, limit, is_held })
+        Ok(RecipientReservation { counts: self.clone(), client: message.client.clone(), keys, limit, is_held })
     }
 
     /// Records a refusal. Call it only once the email is known not to be a duplicate.
-    pub(super) fn record_refusal(&self, client: &ClientId, email: &Email, refusal: RecipientLimited) {
-        let Some((_, mailbox)) = email.recipients().nth(refusal.index) else { return };
-        let key = self.key(client, &mailbox.address.key());
+    pub(super) fn record_refusal(&self, message: &Message, refusal: RecipientLimited) {
+        let Some((_, mailbox)) = message.email.recipients().nth(refusal.index) else { return };
+        let key = self.key(message, &mailbox.address.key());
         let mut state = self.0.state.lock();
         let Some(entry) = state.table.find(key) else { return };
         if entry.add_refused() >= MANY_REFUSALS {
             let example = entry.last_message;
-            if let Some(mail_loop) = state.record_loop(client, example) {
+            if let Some(mail_loop) = state.record_loop(&message.client, example) {
                 mail_loop.is_limited = true;
             }
         }
@@ -148,18 +150,19 @@ impl RecipientCounts {
         state.loops.iter_mut().map(|(client, mail_loop)| mail_loop.problem(client, now)).collect()
     }
 
-    fn keys(&self, client: &ClientId, email: &Email) -> Vec<(u64, usize)> {
+    fn keys(&self, message: &Message) -> Vec<(u64, usize)> {
+        let email = &message.email;
         let visible = email.to.len() + email.cc.len();
         let mailboxes = email.recipients().take(if visible > 0 { visible } else { usize::MAX });
-        let hashes = mailboxes.map(|(_, mailbox)| self.key(client, &mailbox.address.key()));
+        let hashes = mailboxes.map(|(_, mailbox)| self.key(message, &mailbox.address.key()));
         let mut keys: Vec<(u64, usize)> = hashes.zip(0..).collect();
         keys.sort_unstable();
         keys.dedup_by_key(|(key, _)| *key);
         keys
     }
 
-    fn key(&self, client: &ClientId, address_key: &str) -> u64 {
-        self.0.hasher.hash_one((client, address_key))
+    fn key(&self, message: &Message, address_key: &str) -> u64 {
+        self.0.hasher.hash_one((&message.client, address_key, later_hour(message)))
     }
 
     async fn hold(&self, keys: &[(u64, usize)], limit: u32) -> Result<(), RecipientLimited> {
@@ -283,4 +286,10 @@ impl MailLoop {
             ..Problem::new(ProblemCode::ManyEmailsToOneAddress, Severity::Warning, summary, remedy.to_owned() + &hint)
         }
     }
+}
+
+/// The hour since 1970 in which a message is due, unless it was accepted in that hour.
+fn later_hour(message: &Message) -> Option<i64> {
+    let [accepted, due] = [message.accepted_at, message.first_due_at()].map(|time| time.unix_timestamp() / 3_600);
+    (due > accepted).then_some(due)
 }

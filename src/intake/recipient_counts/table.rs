@@ -1,4 +1,4 @@
-//! A table of bounded size that counts emails, keyed by a hash of client and address.
+//! A table of bounded size that counts emails, keyed by a hash of client, address and due hour.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
 use futures_util::FutureExt as _;
-use postrider_email::message::{EmailAddress, Mailbox};
+use postrider_email::message::{Email, EmailAddress, Mailbox};
 use tokio::time::advance;
 
 use super::*;
@@ -18,14 +18,18 @@ fn email(recipients: &str) -> Email {
     email
 }
 
+fn message(client: &str, recipients: &str) -> Message {
+    Message::new(ClientId::new(client), OffsetDateTime::UNIX_EPOCH, email(recipients))
+}
+
 fn any_id() -> MessageId {
     MessageId::new_at(OffsetDateTime::now_utc())
 }
 
 fn send(counts: &RecipientCounts, client: &str, recipients: &str, limit: u32) -> Result<MessageId, RecipientLimited> {
-    let (client, email, id) = (ClientId::new(client), email(recipients), any_id());
-    let reserved = counts.reserve(&client, &email, limit).now_or_never().unwrap();
-    reserved.inspect_err(|refusal| counts.record_refusal(&client, &email, *refusal))?.confirm(id);
+    let (message, id) = (message(client, recipients), any_id());
+    let reserved = counts.reserve(&message, limit).now_or_never().unwrap();
+    reserved.inspect_err(|refusal| counts.record_refusal(&message, *refusal))?.confirm(id);
     Ok(id)
 }
 
@@ -53,6 +57,18 @@ fn the_limit_is_for_one_client_and_one_address() {
     }
 }
 
+#[test]
+fn an_email_counts_for_the_hour_in_which_it_is_due() {
+    let counts = RecipientCounts::new();
+    // The cases run in order, with a limit of 1. All are accepted at the start of an hour, and are due minutes later.
+    for (minutes, is_accepted) in [(60, true), (119, false), (120, true), (10_080, true), (0, true), (59, false)] {
+        let scheduled_for = Some(OffsetDateTime::UNIX_EPOCH + Duration::from_mins(minutes));
+        let message = Message { scheduled_for, ..message("shop", "ada") };
+        let reserved = counts.reserve(&message, 1).now_or_never().unwrap();
+        assert_eq!(reserved.map(|reservation| reservation.confirm(any_id())).is_ok(), is_accepted, "{minutes}");
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_refusal_says_when_the_hour_ends_and_does_not_extend_it() {
     let counts = RecipientCounts::new();
@@ -69,8 +85,8 @@ async fn a_refusal_says_when_the_hour_ends_and_does_not_extend_it() {
 
 #[test]
 fn only_a_stored_email_uses_up_the_limit() {
-    let (counts, shop, email) = (RecipientCounts::new(), ClientId::new("shop"), email("ada"));
-    let [first, mut second, mut third] = [(); 3].map(|()| Box::pin(counts.reserve(&shop, &email, 1)));
+    let (counts, message) = (RecipientCounts::new(), message("shop", "ada"));
+    let [first, mut second, mut third] = [(); 3].map(|()| Box::pin(counts.reserve(&message, 1)));
     let duplicate = first.now_or_never().unwrap().unwrap();
     assert!(second.as_mut().now_or_never().is_none() && third.as_mut().now_or_never().is_none());
     drop(duplicate);

@@ -77,7 +77,7 @@ pub use partly_sent::PartlySentGroup;
 pub use refuse::{RefusedRequest, SearchFields};
 pub use restored::{Marker, ReleaseOptions};
 pub use retention::{RetentionBacklog, RetentionJob, RetentionResult, purge::ContentPurge};
-pub use tally::QuotaReservation;
+pub use tally::{QuotaKey, QuotaReservation};
 
 /// The queue of messages. Clones share their state.
 #[derive(Clone)]

@@ -172,6 +172,21 @@ impl Outbox {
     }
 }
 
+/// One of the two counts of a client's daily quota. Each has the whole limit.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct QuotaKey {
+    pub client: ClientId,
+    /// Whether it counts the messages that are due on a later day than that of their acceptance.
+    pub is_for_later_days: bool,
+}
+
+impl QuotaKey {
+    /// The key of its row in `client_quota`. No client has a slash in its name.
+    fn stored(&self) -> String {
+        if self.is_for_later_days { format!("{}/later", self.client) } else { self.client.to_string() }
+    }
+}
+
 /// A part of a client's daily quota that this process may use without querying the database again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct QuotaReservation {
@@ -186,7 +201,8 @@ impl Outbox {
     /// The caller must release the unused part. If a process dies, its part is lost, which is at most 1/64 of the quota
     /// that remained.
     #[boxed]
-    pub async fn reserve_quota(&self, client: &ClientId, per_day: u64) -> Result<QuotaReservation, StoreError> {
+    pub async fn reserve_quota(&self, key: &QuotaKey, per_day: u64) -> Result<QuotaReservation, StoreError> {
+        let key = key.stored();
         let per_day = i64::try_from(per_day).unwrap_or(i64::MAX);
         // A retry after a lost reply reserves a second part. That errs on the side of refusing too many messages.
         let statement = || {
@@ -207,7 +223,7 @@ impl Outbox {
                     last_taken = quota_part($2, case when known.day = excluded.day then known.taken else 0 end)
                 returning day, last_taken
                 "#,
-                client.as_str(),
+                key.as_str(),
                 per_day
             )
         };
@@ -218,11 +234,12 @@ impl Outbox {
     /// Gives back the unused part of a reservation. The statement is not retried after a lost reply: if the part were
     /// given back twice, the client could exceed its quota.
     #[boxed]
-    pub async fn release_quota(&self, client: &ClientId, unused: QuotaReservation) -> Result<(), StoreError> {
+    pub async fn release_quota(&self, key: &QuotaKey, unused: QuotaReservation) -> Result<(), StoreError> {
+        let key = key.stored();
         let messages = i64::try_from(unused.messages).unwrap_or(i64::MAX);
         sqlx::query!(
             "update client_quota set taken = greatest(taken - $3, 0) where client = $1 and day = $2",
-            client.as_str(),
+            key.as_str(),
             unused.day,
             messages
         )

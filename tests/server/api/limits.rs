@@ -1,6 +1,9 @@
 //! Limits of one client: senders and recipients, call rate, and daily quota.
 
-use std::collections::BTreeSet;
+use std::{
+    collections::BTreeSet,
+    time::{Duration, SystemTime},
+};
 
 use postrider_config::{self as config, ClientPolicy, ClientScope, KeyHash, Settings};
 use postrider_proto::v1::{
@@ -141,6 +144,28 @@ fn to(address: &str, key: &str) -> SendEmailRequest {
     let email = request.email.as_mut().expect("an email");
     (email.to, email.cc, email.bcc) = (vec![mailbox(address, "")], Vec::new(), Vec::new());
     request
+}
+
+#[tokio::test]
+async fn reminders_for_later_days_leave_the_limits_for_today() {
+    let service = service(|billing| {
+        billing.messages_per_day = Some(2);
+        billing.policy.emails_per_recipient_per_hour = Some(1);
+    })
+    .await;
+    let mut client = client(&service).await;
+    let lesson = |week: u64| {
+        let send_at = SystemTime::now() + Duration::from_hours(week * 7 * 24);
+        billing(SendEmailRequest { send_at: Some(send_at.into()), ..to("ada@example.org", "") })
+    };
+    for week in [1, 2] {
+        client.send_email(lesson(week)).await.expect("each is due in another hour");
+    }
+    let status = client.send_email(lesson(3)).await.expect_err("the count for later days is used up");
+    refused(&status, Code::ResourceExhausted, "QUOTA_USED_UP");
+    for address in ["ada@example.org", "bob@example.org"] {
+        client.send_email(billing(to(address, ""))).await.expect("today's emails have their own counts");
+    }
 }
 
 #[tokio::test]
