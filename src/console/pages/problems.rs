@@ -216,6 +216,9 @@ fn buttons(context: &PageContext, problem: &Problem) -> Html {
             ProblemCode::RestoredEmailsHeld => {
                 (forms::operator_button(context, &selected.clone().with("all", "1").link("release"), "Release…"))
             }
+            ProblemCode::ClientRemoved => {
+                (forms::operator_button(context, &selected.clone().with("all", "1").link("cancel"), "Cancel…"))
+            }
             ProblemCode::LanePaused => {
                 a.button href=(link("audit", &[("action", AuditAction::SetLaneMode.as_str())])) { "Who paused it" }
                 (lanes::resume_button(context, &problem.subject))

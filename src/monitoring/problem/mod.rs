@@ -104,6 +104,8 @@ named_enum! {
         RecentRefusals = "RECENT_REFUSALS",
         /// A client sends unusually many emails to one address.
         ManyEmailsToOneAddress = "MANY_EMAILS_TO_ONE_ADDRESS",
+        /// A client is not in the settings, and emails that it has scheduled are still to be sent.
+        ClientRemoved = "CLIENT_REMOVED",
         /// The database was restored, and the emails that waited in it are held until an operator releases them.
         RestoredEmailsHeld = "RESTORED_EMAILS_HELD",
         /// The database has no restore marker, as while a dump is loaded, so no waiting email is sent.

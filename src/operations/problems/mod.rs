@@ -29,6 +29,7 @@ mod plan_limits;
 mod process;
 mod providers;
 mod refusals;
+mod removed_clients;
 mod restored;
 mod suppressions;
 #[cfg(test)]
@@ -194,6 +195,7 @@ fn word(judgment: &Judgment<'_>) -> Vec<Problem> {
     problems.extend(demotions::missing_events(facts));
     problems.extend(backups::find(facts));
     problems.extend(lanes::find(judgment, &notes));
+    problems.extend(removed_clients::find(facts));
     problems
 }
 

@@ -1,7 +1,12 @@
-//! Problems of applications: refused emails, loops and webhooks.
+//! Problems of applications: refused emails, loops, removed clients and webhooks.
+
+use std::time::{Duration, SystemTime};
 
 use postrider_config::KeyHash;
-use postrider_proto::v1::{SendEmailRequest, Status, email_service_client::EmailServiceClient};
+use postrider_proto::v1::{
+    ListProblemsRequest, SendEmailRequest, Status, email_service_client::EmailServiceClient,
+    operator_service_client::OperatorServiceClient,
+};
 use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},
@@ -93,6 +98,34 @@ pub async fn the_address_of_a_loop_is_shown(code: &str) {
     let [show] = system.advice(code).await;
     let shown = system.run(&show).await;
     assert!(shown.out.contains("ada@example.net"), "{shown:#?}");
+    system.app.finish().await;
+}
+
+pub async fn the_reminders_of_a_removed_client_are_canceled(code: &str) {
+    let system = System::start().await;
+    let send_at = Some((SystemTime::now() + Duration::from_hours(48)).into());
+    for client in ["shop", "billing"] {
+        system.app.send_as(client, SendEmailRequest { send_at, ..email_to("ada@example.net") }).await;
+    }
+    let only_billing = system
+        .setup
+        .clone()
+        .set("clients.billing.keys", vec![KeyHash::from_key(b"billing").to_string()])
+        .set("clients.billing.scopes", vec!["monitor".to_owned()]);
+    let guarded = TestApp::start_on(system.app.database.clone(), &only_billing).await;
+    let find = async || {
+        let mut request = tonic::Request::new(ListProblemsRequest {});
+        request.metadata_mut().insert("authorization", "Bearer billing".parse().unwrap());
+        let answer = OperatorServiceClient::new(guarded.channel()).list_problems(request).await.unwrap();
+        Vec::from_iter(answer.into_inner().problems.into_iter().filter(|problem| problem.code == code))
+    };
+    let [problem] = find().await.try_into().unwrap();
+    assert_eq!(problem.subject["client"], "shop");
+
+    let [cancel] = commands(&problem);
+    assert_eq!(system.run(&cancel).await.expect_success(), "1 was canceled\n");
+    assert!(find().await.is_empty());
+    guarded.finish().await;
     system.app.finish().await;
 }
 

@@ -74,6 +74,7 @@ cases! {
     "EMAILS_REFUSED" => clients::a_caller_without_a_key_gets_one,
     "RECENT_REFUSALS" => clients::one_refused_email_is_listed_and_marked_as_seen,
     "MANY_EMAILS_TO_ONE_ADDRESS" => clients::the_address_of_a_loop_is_shown,
+    "CLIENT_REMOVED" => clients::the_reminders_of_a_removed_client_are_canceled,
     "WEBHOOKS_FAILED" => clients::failed_webhooks_are_listed_and_retried,
 }
 
