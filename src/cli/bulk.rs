@@ -311,8 +311,12 @@ impl Cancel {
 
     async fn cancel_all(&self, mut selected: SelectedMessages) -> Result<ExitStatus, CommandError> {
         let mut client = self.options.filter.connect(&self.options.service).await?;
+        if let Some(filter) = selected.filter() {
+            filter.includes_due = false;
+        }
         self.check_scheduled(&mut selected, &mut client).await?;
-        let selected = selected.preceded_by_awaiting_copies(&self.options.filter.read()?);
+        let unfinished = selected.clone();
+        let selected = selected.preceded_by_awaiting_copies(&self.options.filter.read_by_acceptance()?);
         let dry_run = async |client: &mut OperatorClient, selection| {
             let request = CancelMessagesRequest { selection: Some(selection), dry_run: true };
             let answer = client.cancel_messages(self.options.service.request(request)).await?.into_inner();
@@ -339,6 +343,7 @@ impl Cancel {
         if may_have_been_sent > 0 && !self.options.dry_run {
             output::print_note("`postrider list --result unknown` shows those")?;
         }
+        Box::pin(unfinished.note_due_left_out(&self.options.service, &mut client)).await?;
         Ok(ExitStatus::Done)
     }
 }

@@ -76,12 +76,14 @@ impl Erase {
         if *dry_run && !format.is_json() {
             output::prompt(&self.subjects(&target, &mut client).await?)?;
         }
-        self.report(&target, &totals)
+        let status = self.report(&target, &totals)?;
+        Box::pin(target.listed().note_due_left_out(service, &mut client)).await?;
+        Ok(status)
     }
 
     fn target(&self) -> Result<Target, CommandError> {
         let BulkOptions { filter: options, service, .. } = &self.options;
-        let filter = options.read()?;
+        let filter = options.read_by_acceptance()?;
         let has_filter = filter != MessageFilter::default();
         match &self.person {
             None if has_filter => options.check_mistakes(service).map(|()| Target::Matching(filter.into())),
@@ -114,10 +116,10 @@ impl Erase {
 
     /// A table of the subjects that a filter selects; empty without a filter.
     async fn subjects(&self, target: &Target, client: &mut OperatorClient) -> Result<String, CommandError> {
-        let Target::Matching(filter) = target else { return Ok(String::new()) };
-        let selected =
-            SelectedMessages::default().preceded_by(MessageFilter::clone(filter), |status| !status.is_queued());
-        selected.subjects_table(&self.options.service, client).await
+        if !matches!(target, Target::Matching(_)) {
+            return Ok(String::new());
+        }
+        target.listed().subjects_table(&self.options.service, client).await
     }
 
     /// Calls `EraseMessages` page by page, and returns the totals. A filter is sent as it is, and not as the IDs of a
@@ -187,6 +189,12 @@ impl Erase {
 }
 
 impl Target {
+    /// The messages that its filter selects, and that can be erased; none without a filter.
+    fn listed(&self) -> SelectedMessages {
+        let Self::Matching(filter) = self else { return SelectedMessages::default() };
+        SelectedMessages::default().preceded_by(MessageFilter::clone(filter), |status| !status.is_queued())
+    }
+
     fn request(&self) -> EraseMessagesRequest {
         let selection = match self {
             Self::Person(address) => return EraseMessagesRequest { address: address.clone(), ..Default::default() },

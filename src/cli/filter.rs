@@ -88,6 +88,8 @@ pub(super) struct FilterArgs {
     #[arg(long, value_name = "TYPE", value_parser = not_blank)]
     document_type: Option<String>,
     /// Accepted since: 1h (ago), 2026-12-24 (UTC), or RFC 3339.
+    ///
+    /// A scheduled message also matches if it has become due since then, except in `cancel` and `erase`.
     #[arg(long, value_name = "TIME")]
     since: Option<String>,
     /// Accepted before this time, written as for --since.
@@ -172,6 +174,7 @@ impl FilterArgs {
             document_type: self.document_type.clone().unwrap_or_default(),
             accepted_after,
             accepted_before,
+            includes_due: self.since.is_some(),
             last_outcome: outcome.into(),
             recipient_domain: self.recipient_domain.clone().unwrap_or_default(),
             delivery: delivery.into(),
@@ -183,6 +186,12 @@ impl FilterArgs {
             due_before,
             priority: priority.into(),
         })
+    }
+
+    /// Like [`Self::read`], for an action that cannot be undone. Its period goes only by the time of acceptance: who
+    /// cancels the emails of a wrong import does not mean the reminders that are due at the same time.
+    pub(super) fn read_by_acceptance(&self) -> Result<MessageFilter, CommandError> {
+        Ok(MessageFilter { includes_due: false, ..self.read()? })
     }
 }
 

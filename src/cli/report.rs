@@ -91,6 +91,7 @@ impl ReportCommand {
             due_before: given.due_before.or(given.accepted_before),
             accepted_after: None,
             accepted_before: None,
+            includes_due: false,
             ..given
         };
         let within = self.within.and_then(|within| within.try_into().ok());

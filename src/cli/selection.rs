@@ -14,6 +14,8 @@ use postrider_server::contract::{
     from_proto::{awaiting_copy, has_condition, is_by_result},
     to_proto,
 };
+use prost_types::Timestamp;
+use time::OffsetDateTime;
 
 use super::{
     CommandError,
@@ -230,6 +232,44 @@ impl SelectedMessages {
         self.lists.last_mut().map(|list| &mut list.filter)
     }
 
+    /// Says how many messages have become due in the period of the next list, and are not in that list.
+    pub(super) async fn note_due_left_out(
+        self,
+        service: &ConnectionOptions,
+        client: &mut OperatorClient,
+    ) -> Result<(), CommandError> {
+        let Some(list) = self.lists.last().cloned() else { return Ok(()) };
+        let Some(filter) = only_due(&list.filter) else { return Ok(()) };
+        let due = Self { lists: vec![List { filter, ..list }], ..Self::default() };
+        let due = due.all_ids(service, client).await?;
+        if due.is_empty() {
+            return Ok(());
+        }
+        // A filter by provider has some of them already, since they were sent in its period.
+        let count = due.difference(&self.all_ids(service, client).await?).count();
+        if count == 0 {
+            return Ok(());
+        }
+        output::print_note(&format!(
+            "left out {} accepted earlier and due in this period; \
+             to select by due time, use --due-since with --scheduled excluded",
+            counted(count as u64, "message that was", "messages that were")
+        ))
+    }
+
+    async fn all_ids(
+        mut self,
+        service: &ConnectionOptions,
+        client: &mut OperatorClient,
+    ) -> Result<HashSet<String>, CommandError> {
+        let mut ids = HashSet::new();
+        while let Some(batch) = self.next_batch(service, client).await? {
+            ids.extend(batch.into_iter().map(|one| one.id));
+        }
+        output::clear_progress();
+        Ok(ids)
+    }
+
     /// A table of the most frequent subjects. It is empty if nothing matches.
     pub(super) async fn subjects_table(
         mut self,
@@ -330,6 +370,22 @@ impl SelectedMessages {
         }
         Ok(Some(self.found.drain(..self.found.len().min(BATCH_SIZE)).collect()))
     }
+}
+
+/// [`Filter::only_due`](postrider_email::filter::Filter::only_due) for a filter of the API.
+fn only_due(filter: &MessageFilter) -> Option<MessageFilter> {
+    let order = |time: &Timestamp| (time.seconds, time.nanos);
+    let since = filter.accepted_after?;
+    let now = to_proto::timestamp(OffsetDateTime::now_utc());
+    let start = filter.due_after.into_iter().chain([since]).max_by_key(order)?;
+    let end = filter.accepted_before.into_iter().chain(filter.due_before).chain([now]).min_by_key(order)?;
+    (order(&start) < order(&end)).then(|| MessageFilter {
+        accepted_after: None,
+        accepted_before: Some(since),
+        due_after: Some(start),
+        due_before: Some(end),
+        ..filter.clone()
+    })
 }
 
 fn statuses(is_eligible: fn(Status) -> bool) -> Vec<i32> {

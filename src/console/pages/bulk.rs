@@ -3,7 +3,7 @@
 //! The action takes the messages that the confirmation page has counted. Submitting the same form twice runs it only
 //! once.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use http::StatusCode;
 use maud::{Html, html};
@@ -146,9 +146,11 @@ impl Plan {
         let is_unclear = action == BulkAction::Cancel && filter.is_unclear_about_scheduled();
         let by_default = if is_unclear { Scheduled::Excluded } else { Scheduled::Included };
         let scheduled = filter.scheduled.or((action == BulkAction::Cancel).then_some(by_default));
+        // Who cancels the emails of a wrong import does not mean the reminders that are due at the same time.
+        let includes_due = filter.includes_due && action != BulkAction::Cancel;
         Ok(Self {
             action,
-            selection: Selection::Filter(Filter { scheduled, ..filter }.into()),
+            selection: Selection::Filter(Filter { includes_due, scheduled, ..filter }.into()),
             parameters,
             back: filter_parameters.link("messages"),
         })
@@ -212,6 +214,7 @@ impl Plan {
     ) -> Result<Page, PageError> {
         let preview = self.preview(context, &counts).await?;
         let scheduled = self.scheduled_notice(context).await?;
+        let due = self.due_notice(context, &counts).await?;
         let verb = self.action.as_str();
         let action = format!("{} {}", format::capitalized(verb), format::count(counts.messages, "message"));
         let is_safe = self.action == BulkAction::Retry && !self.parameters.has("include_unknown");
@@ -248,6 +251,7 @@ impl Plan {
             (filter::uncompared_notice(counts.uncompared_subjects))
             (self.consequences(&counts))
             (scheduled)
+            (due)
             (form)
         };
         let title = match counts.messages {
@@ -294,6 +298,30 @@ impl Plan {
                 p.notice.warning {
                     "The count includes " (messages) " scheduled for later. "
                     a href=(link(Scheduled::Excluded)) { "Leave them out" }
+                }
+            }
+        })
+    }
+
+    /// Says how many messages have become due in the period of a cancellation, and are left out of it.
+    async fn due_notice(&self, context: &PageContext, counts: &BulkCounts) -> Result<Html, PageError> {
+        let (BulkAction::Cancel, Selection::Filter(selected)) = (self.action, &self.selection) else {
+            return Ok(Html::default());
+        };
+        let Some(due) = selected.only_due(context.now) else { return Ok(Html::default()) };
+        let list = filter::write(&due).link("messages");
+        let request = BulkRequest { dry_run: true, ..BulkRequest::new(Selection::Filter(due.into())) };
+        let actor = context.session.actor();
+        let mut left_out = BTreeSet::from_iter(context.operator().cancel(&actor, request).await?.changed);
+        // A filter by provider has some of them already, since they were sent in its period.
+        for id in &counts.changed {
+            left_out.remove(id);
+        }
+        Ok(html! {
+            @if !left_out.is_empty() {
+                p.muted {
+                    "The count leaves out " (format::count(left_out.len() as u64, "message"))
+                    " accepted earlier and due in this period. " a href=(list) { "Show them" }
                 }
             }
         })

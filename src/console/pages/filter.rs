@@ -100,6 +100,7 @@ async fn read(context: &PageContext, parameters: &Parameters, now: OffsetDateTim
     for (condition, value) in given(parameters) {
         (condition.read)(&mut filter, &value, now).map_err(|cause| PageError::invalid(condition.name, cause))?;
     }
+    filter.includes_due = filter.accepted_after.is_some();
     Ok(filter)
 }
 
@@ -177,6 +178,7 @@ pub(crate) fn form(context: &PageContext, fields: &Fields<'_>) -> Html {
                     @for condition in usual { (field(fields, condition, context.now)) }
                     @if !context.may(Access::Inspect) { (fields.text(ID_FIELD.0, ID_FIELD.1)) }
                 }
+                p.muted { "A period also selects the scheduled emails that have become due in it." }
                 details open[others.iter().any(|condition| is_other_set(condition.name))] {
                     summary { "More filters" }
                     div.fields { @for condition in &others { (field(fields, condition, context.now)) } }

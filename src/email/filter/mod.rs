@@ -62,6 +62,9 @@ pub struct Filter {
     pub accepted_after: Option<OffsetDateTime>,
     /// Accepted before that time.
     pub accepted_before: Option<OffsetDateTime>,
+    /// Whether a message from before `accepted_after` matches too, if its `send_at` is between the two times and has
+    /// passed. An operator who asks for the last three hours also means the reminder that failed in them.
+    pub includes_due: bool,
     /// Due at that time or later. A message is due at its `send_at`, or else when it is accepted.
     pub due_after: Option<OffsetDateTime>,
     pub due_before: Option<OffsetDateTime>,
@@ -502,6 +505,22 @@ impl Filter {
             || matches!(self.delivery, Some(Unreported | Delayed | Bounced | Blocked))
     }
 
+    /// Selects the older messages that have become due in its period, which it leaves out without
+    /// [`includes_due`](Self::includes_due). `None` if there can be none.
+    pub fn only_due(&self, now: OffsetDateTime) -> Option<Self> {
+        let since = self.accepted_after?;
+        let start = self.due_after.map_or(since, |time| time.max(since));
+        let end = self.accepted_before.into_iter().chain(self.due_before).fold(now, Ord::min);
+        (start < end).then(|| Self {
+            accepted_after: None,
+            accepted_before: Some(since),
+            includes_due: false,
+            due_after: Some(start),
+            due_before: Some(end),
+            ..self.clone()
+        })
+    }
+
     /// Whether a cancellation must ask if scheduled messages are meant too. Who cancels a concert or a person's emails
     /// means them. Who clears a backlog may forget the reminders for next week, which may have been accepted long ago.
     pub fn is_unclear_about_scheduled(&self) -> bool {
@@ -609,6 +628,31 @@ mod tests {
                 (Condition::named(name).unwrap().read)(&mut filter, value, datetime!(2026-12-24 00:00 UTC)).unwrap();
             }
             assert_eq!(filter.is_unclear_about_scheduled(), is_unclear, "{conditions}");
+        }
+    }
+
+    #[test]
+    fn the_older_messages_of_a_period_are_those_due_in_it_until_the_present() {
+        let at = |hours: i64| OffsetDateTime::UNIX_EPOCH + time::Duration::hours(hours);
+        // The present is hour 10. Each period has its start and its end.
+        for (accepted, due, expected) in [
+            ([Some(7), None], [None, None], Some([7, 10])),
+            ([Some(7), Some(9)], [None, None], Some([7, 9])),
+            ([Some(7), Some(12)], [Some(8), Some(11)], Some([8, 10])),
+            ([Some(7), None], [None, Some(6)], None),
+            ([Some(11), None], [None, None], None),
+            ([None, Some(9)], [None, None], None),
+        ] {
+            let [accepted_after, accepted_before] = accepted.map(|hour: Option<i64>| hour.map(at));
+            let [due_after, due_before] = due.map(|hour: Option<i64>| hour.map(at));
+            let filter = Filter { accepted_after, accepted_before, due_after, due_before, ..Filter::default() };
+            let expected = expected.map(|[start, end]: [i64; 2]| Filter {
+                accepted_before: accepted_after,
+                due_after: Some(at(start)),
+                due_before: Some(at(end)),
+                ..Filter::default()
+            });
+            assert_eq!(filter.only_due(at(10)), expected, "{accepted:?} {due:?}");
         }
     }
 

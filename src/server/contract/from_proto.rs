@@ -153,7 +153,7 @@ pub fn awaiting_copy(filter: &pb::MessageFilter) -> Option<pb::MessageFilter> {
 /// Whether the filter narrows an action. Saying what to do with scheduled messages does not, unless it selects only them.
 pub fn has_condition(filter: &pb::MessageFilter) -> bool {
     filter.scheduled() == pb::ScheduledFilter::Only
-        || pb::MessageFilter { scheduled: 0, ..filter.clone() } != pb::MessageFilter::default()
+        || pb::MessageFilter { scheduled: 0, includes_due: false, ..filter.clone() } != pb::MessageFilter::default()
 }
 
 /// Whether the filter selects by recipient domain, delivery event or cause.

@@ -87,6 +87,7 @@ async fn a_filter_is_described_without_its_addresses_and_tags() {
     let service = service().await;
     let filter = MessageFilter {
         held: false,
+        includes_due: false,
         copies: false,
         results: vec![pb::EmailResult::Pending.into()],
         statuses: vec![pb::Status::NotYetSent.into(), pb::Status::RequiredResend.into()],

@@ -96,7 +96,11 @@ async fn send(system: &System, bits: u8, is_scheduled: bool) -> String {
 }
 
 async fn list_command(system: &System, options: &[&str]) -> CommandOutput {
-    let mut command = postrider([&["list", "--output", "json"], options].concat());
+    run_command(system, &[&["list", "--output", "json"], options].concat()).await
+}
+
+async fn run_command(system: &System, arguments: &[&str]) -> CommandOutput {
+    let mut command = postrider(arguments.iter().copied());
     command.env("POSTRIDER_ADDRESS", system.app.url());
     run(command).await
 }
@@ -158,6 +162,53 @@ async fn a_filter_selects_the_same_emails_in_a_command_the_console_and_the_api()
     }
     let offered = CONDITIONS.iter().filter(|condition| condition.option.is_some());
     assert_eq!(selective, BTreeSet::from_iter(offered.map(|condition| condition.name)));
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn a_period_selects_what_has_become_due_in_it_except_to_cancel_or_erase() {
+    let system = System::start().await;
+    system.set_fault("reject:*");
+    let mut ids = Vec::new();
+    for to in ["due@example.net", "later@example.net", "ordinary@example.net"] {
+        ids.push(system.app.send(email_about(to, "Hello")).await);
+    }
+    system.reach(&ids, Status::FailedNotRetryable).await;
+    let start = OffsetDateTime::now_utc();
+    let since = start.format(&Rfc3339).unwrap();
+    for (id, send_at) in [(&ids[0], "now()"), (&ids[1], "now() + interval '1 hour'")] {
+        system.app.database.execute(&format!("update message set send_at = {send_at} where id = '{id}'")).await;
+    }
+    let among_ids = |text: &str| Vec::from_iter(ids.iter().filter(|id| text.contains(*id)).cloned());
+
+    // Each of these finds its candidates in another way.
+    for option in ["--of-client=default", "--status=failed", "--provider=primary", "--recipient=due@example.net"] {
+        let listed = list_command(&system, &["--since", &since, option]).await;
+        assert_eq!(among_ids(listed.expect_success()), ids[..1], "{option}");
+    }
+    let ended = list_command(&system, &["--since", &since, "--before", &since]).await;
+    assert!(among_ids(ended.expect_success()).is_empty());
+    for (verb, count, has_note) in [("retry", 1, false), ("cancel", 0, true), ("erase", 0, true)] {
+        let output = run_command(&system, &[verb, "--since", &since, "--dry-run"]).await;
+        assert!(output.expect_success().starts_with(&format!("{count} ")), "{output:?}");
+        assert_eq!(output.err.contains("left out 1 message that was accepted earlier"), has_note, "{output:?}");
+    }
+
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    assert_eq!(among_ids(&visitor.get(&format!("messages?accepted_after={since}")).await.body), ids[..1]);
+    let cancel = visitor.get(&format!("cancel?all=1&accepted_after={since}")).await;
+    cancel.assert(200, "Nothing to cancel");
+    cancel.assert(200, "leaves out 1 message accepted earlier");
+
+    let mut operator = OperatorServiceClient::new(system.app.channel());
+    let accepted_after = Some(std::time::SystemTime::from(start).into());
+    let filter = Some(MessageFilter { accepted_after, ..Default::default() });
+    let page = operator.list_messages(ListMessagesRequest { filter, ..Default::default() }).await.unwrap();
+    assert!(page.into_inner().messages.is_empty());
+    let no_condition =
+        pb::message_selection::Selection::Filter(MessageFilter { includes_due: true, ..Default::default() });
+    let selection = Some(pb::MessageSelection { selection: Some(no_condition) });
+    operator.cancel_messages(pb::CancelMessagesRequest { selection, dry_run: true }).await.unwrap_err();
     system.app.finish().await;
 }
 

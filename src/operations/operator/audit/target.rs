@@ -39,6 +39,7 @@ fn message_conditions(filter: &Filter) -> Conditions {
         let name = condition.audit_name;
         match (condition.name, condition.privacy) {
             ("status", _) => conditions.public(name, Some(&statuses)),
+            ("accepted_after", _) if filter.includes_due => conditions.free_text("accepted or due since", Some(&value)),
             ("canceled" | "held", _) => conditions.public(name, Some(value.to_lowercase())),
             ("recipient", _) => conditions.address(name, EmailAddress::parse(&value).ok()),
             (_, Privacy::Public) => conditions.free_text(name, Some(&value)),

@@ -277,6 +277,7 @@ pub(super) fn read_filter(path: &str, filter: Option<pb::MessageFilter>) -> Resu
         results,
         is_held: filter.held,
         is_copy: filter.copies,
+        includes_due: filter.includes_due && filter.accepted_after.is_some(),
         last_outcome: violations.take(outcome).flatten(),
         delivery: violations.take(delivery).flatten(),
         cause: violations.take(cause).flatten(),

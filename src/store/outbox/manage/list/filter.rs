@@ -71,7 +71,8 @@ pub(super) fn is_for_pending(filter: &Filter) -> bool {
 }
 
 /// Returns the range of ids that the time conditions allow. The upper bound is exclusive. Older messages can match too if
-/// they were [sent later](Filter::includes_sent_later) or [scheduled](scheduled_since).
+/// they were [sent later](Filter::includes_sent_later), [have become due](Filter::includes_due) or are
+/// [scheduled](scheduled_since).
 pub(super) fn id_range(filter: &Filter) -> (Uuid, Uuid) {
     let before = filter.accepted_before.into_iter().chain(filter.due_before).min();
     (

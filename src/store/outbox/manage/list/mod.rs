@@ -115,7 +115,10 @@ impl Outbox {
                 };
                 let in_period = Bounds { min_id: min_id.max(first), below: below.min(next), size: limit + 1 };
                 let mut ranges = vec![in_period];
-                if query.filter.includes_sent_later() || filter::scheduled_since(&query.filter).is_some() {
+                if query.filter.includes_sent_later()
+                    || query.filter.includes_due
+                    || filter::scheduled_since(&query.filter).is_some()
+                {
                     ranges.push(Bounds { min_id: first, below: in_period.below.min(min_id), ..in_period });
                 }
                 for bounds in ranges {

@@ -259,7 +259,8 @@ async fn read_matching(
         filter.due_after,
         filter.due_before,
         filter.priority.map(Priority::as_str),
-        Day::from_id(min_id).plus(-(MAX_DAYS_PER_STATEMENT as i64)).first_id()
+        Day::from_id(min_id).plus(-(MAX_DAYS_PER_STATEMENT as i64)).first_id(),
+        filter.includes_due
     )
     .fetch_all(tx)
     .await

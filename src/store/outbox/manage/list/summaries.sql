@@ -43,7 +43,8 @@ with wanted as not materialized (
         $34::boolean as only_copies,
         $35::timestamptz as due_after,
         $36::timestamptz as due_before,
-        $37::text as priority
+        $37::text as priority,
+        $39::boolean as includes_due
 ),
 
 -- $2 and $3 are the lowest and the highest id, so that only the partitions between them are read.
@@ -85,6 +86,7 @@ request as not materialized (
         and (
             accepted_after is null
             or accepted_at >= accepted_after
+            or includes_due and send_at between accepted_after and now() and send_at < coalesce(accepted_before, 'infinity')
             or includes_sent_later and (
                 select bool_or(has_accepted and at >= accepted_after and at < coalesce(accepted_before, 'infinity'))
                 from history

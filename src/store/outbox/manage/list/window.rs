@@ -157,8 +157,10 @@ impl Outbox {
     pub(super) async fn scan(&self, filter: &Filter, bounds: Bounds) -> Result<IdWindow, StoreError> {
         let is_before_period = bounds.below <= id_range(filter).0;
         let scheduled_since = scheduled_since(filter).filter(|_| is_before_period);
-        if let Some(since) = filter.accepted_after.filter(|_| is_before_period && scheduled_since.is_none()) {
-            return self.scan_sent_later(since, bounds).await;
+        if let Some(since) = filter.accepted_after.filter(|_| is_before_period && scheduled_since.is_none())
+            && !is_for_pending(filter)
+        {
+            return self.scan_sent_later(filter, since, bounds).await;
         }
         let only_unfinished = is_for_unfinished(filter);
         if is_for_pending(filter) && !only_unfinished {
@@ -191,8 +193,14 @@ impl Outbox {
         Ok(IdWindow::new(found.ids, found.sizes, bounds))
     }
 
-    /// Returns the next window of messages from before `since` that may have been sent after it. Runs one transaction.
-    async fn scan_sent_later(&self, since: OffsetDateTime, bounds: Bounds) -> Result<IdWindow, StoreError> {
+    /// Returns the next window of messages from before `since` that may have been sent or become due after it. Runs one
+    /// transaction.
+    async fn scan_sent_later(
+        &self,
+        filter: &Filter,
+        since: OffsetDateTime,
+        bounds: Bounds,
+    ) -> Result<IdWindow, StoreError> {
         let database = self.database.slow_query_pool.with_settings(BY_INDEX);
         let statement = || {
             sqlx::query_file!(
@@ -200,7 +208,9 @@ impl Outbox {
                 bounds.min_id,
                 bounds.below,
                 sql_limit(bounds.size),
-                since
+                since,
+                filter.includes_sent_later(),
+                filter.includes_due
             )
         };
         let found = database.fetch_one_with_retries("examine", statement).await?;
