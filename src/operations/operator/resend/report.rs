@@ -155,7 +155,8 @@ impl Operator {
         Ok(found)
     }
 
-    /// The later emails with the same subject that were delivered to the address, newest first.
+    /// The later emails with the same subject that were delivered to the address, newest first. Last week's lesson is
+    /// not later, even if it was scheduled after this week's.
     async fn later_emails(&self, first: &Summary, address: &EmailAddress) -> Result<Vec<MessageId>, Error> {
         if first.subject.is_none() {
             return Ok(Vec::new());
@@ -174,7 +175,8 @@ impl Operator {
             .messages
             .iter()
             .map(|row| &row.summary)
-            .filter(|later| later.id != first.id && later.subject == first.subject);
+            .filter(|later| later.id != first.id && later.subject == first.subject)
+            .filter(|later| later.due_since >= first.due_since);
         Ok(later.map(|later| later.id).collect())
     }
 
