@@ -15,6 +15,7 @@
 # make fingerprints a hash of each of 2,000 histories, in a file to compare with that of another commit
 # make sequences   the promises of sending again, on 2,000 generated sequences of faults and actions
 # make simulation  months of traffic and incidents for the rules of demotion; prints the figures of the manual
+# make reminders   what the same emails cost PostgreSQL if they were accepted on 7 days, and on 400
 # make beside      an upgrade from the program PREVIOUS=path under load, and back; prints what was counted
 # make newest      a build with the newest dependencies that Cargo.toml allows, and its demo
 # make bench       the speed of this build on this machine
@@ -32,9 +33,10 @@ PYTHON := target/peers/python/bin/python3
 # Too slow for test-peers.
 MODEL_TEST := model::exhaustive::larger_worlds_have_the_same_properties
 SIMULATION_TESTS := _at_every_size
+REMINDERS_TEST := reminders::costs::
 
 .PHONY: help rust postgres python program run demo test test-peers check lint-tests dist sqlx golden openapi \
-  endurance fuzz model histories fingerprints sequences simulation beside newest bench memory delay
+  endurance fuzz model histories fingerprints sequences simulation reminders beside newest bench memory delay
 
 help:
 	@sed -n 's/^# make/make/p' Makefile
@@ -73,7 +75,7 @@ test: postgres
 
 test-peers: postgres
 	@.ci/peers
-	.ci/test --ignored --skip $(MODEL_TEST) --skip $(SIMULATION_TESTS)
+	.ci/test --ignored --skip $(MODEL_TEST) --skip $(SIMULATION_TESTS) --skip $(REMINDERS_TEST)
 
 check: postgres python lint-tests
 	@.ci/packages shellcheck=shellcheck
@@ -132,6 +134,9 @@ sequences: postgres
 
 simulation:
 	cargo test --release --locked --test dispatch $(SIMULATION_TESTS) -- --ignored --nocapture --test-threads=1
+
+reminders: postgres
+	cargo test --locked --test operations $(REMINDERS_TEST) -- --ignored --nocapture
 
 # It needs the program of the previous release, so CI does not run it.
 beside: postgres python program

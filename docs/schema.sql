@@ -840,7 +840,7 @@ CREATE FUNCTION postrider.recipient_reports(id uuid, provider_name text, min_id 
         reported.has_event, reported.has_result, reported.has_bounced, reported.has_cause, reported.delivered_at,
         reported.deferral_code, reported.deferral_detail
     from (
-        select message.sender, message.accepted_at, message.recipients
+        select message.sender, greatest(message.accepted_at, message.send_at) as accepted_at, message.recipients
         from message
         where message.id = recipient_reports.id
             and message.id between min_id and max_id
@@ -2151,13 +2151,16 @@ CREATE TABLE postrider.tally (
     status postrider.status NOT NULL,
     n bigint NOT NULL,
     xact xid8 DEFAULT pg_current_xact_id() NOT NULL,
-    is_opening boolean DEFAULT false NOT NULL
+    is_opening boolean DEFAULT false NOT NULL,
+    changed_at timestamp with time zone DEFAULT now() NOT NULL
 )
 WITH (autovacuum_vacuum_scale_factor='0', autovacuum_vacuum_threshold='1000', autovacuum_vacuum_insert_scale_factor='0', autovacuum_vacuum_insert_threshold='10000', autovacuum_vacuum_cost_delay='0', vacuum_truncate='false');
 
 ALTER TABLE ONLY postrider.tally REPLICA IDENTITY FULL;
 
 COMMENT ON TABLE postrider.tally IS 'Changes in the number of messages by day of acceptance and status. Their sum is the count.';
+
+COMMENT ON COLUMN postrider.tally.changed_at IS 'When the row was added. For an opening balance, when its count last rose.';
 
 CREATE TABLE postrider.test_email (
     id uuid NOT NULL,

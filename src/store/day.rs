@@ -1,13 +1,30 @@
 //! Maps days to ranges of message IDs. Tables are partitioned by day, using the timestamp in the ID (UUIDv7).
+//!
+//! A statement on `message` or `event` plans and locks each partition that its IDs may be in, with all indexes.
+//! Postgres has room for a few thousand locks in all, and reminders can keep 400 days. So each such statement gets its
+//! bounds from an [`IdRange`], which is never wider than a month. A transaction keeps its locks, so it reads several
+//! ranges through [`InTurn`](crate::database::InTurn).
 
 use std::collections::BTreeMap;
 
 use time::{Date, OffsetDateTime, Time, macros::format_description};
 use uuid::Uuid;
 
-/// A statement locks each partition in its range with all indexes, and Postgres has room for a few thousand locks in all.
-/// Reminders can keep 400 days, so statements that many callers run at once span at most this many.
-pub(super) const MAX_DAYS_PER_STATEMENT: usize = 32;
+const MAX_DAYS: i64 = 32;
+
+/// The lowest and the highest message ID that a statement may read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct IdRange {
+    min: Uuid,
+    max: Uuid,
+}
+
+/// Items whose messages one statement may read.
+#[derive(Clone)]
+pub(super) struct Span<T> {
+    pub items: Vec<T>,
+    pub range: IdRange,
+}
 
 /// A day in UTC. A message belongs to the day of its id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -72,36 +89,82 @@ impl From<Date> for Day {
     }
 }
 
-/// The lowest and the highest of these ids. With these bounds in a statement, Postgres opens only the partitions in
-/// between.
-pub(super) fn id_range(ids: &[Uuid]) -> (Uuid, Uuid) {
-    let min_id = ids.iter().min().copied().unwrap_or(Uuid::max());
-    let max_id = ids.iter().max().copied().unwrap_or(Uuid::nil());
-    (min_id, max_id)
+impl IdRange {
+    /// It opens no partition.
+    pub(super) const EMPTY: Self = Self { min: Uuid::max(), max: Uuid::nil() };
+
+    /// The days from `first` to `last`, or the last month of them.
+    pub(super) fn of_days(first: Day, last: Day) -> Self {
+        let max = Uuid::from_u128(last.plus(1).first_id().as_u128().saturating_sub(1));
+        Self { min: first.max(last.plus(1 - MAX_DAYS)).first_id(), max }
+    }
+
+    pub(super) fn month_until(last: Day) -> Self {
+        Self::of_days(last.plus(-MAX_DAYS), last)
+    }
+
+    /// The messages that were accepted since a time, or in the last month. It leaves out the partitions of the coming
+    /// days, but for an hour in case the clocks differ.
+    pub(super) fn accepted_since(since: OffsetDateTime, now: OffsetDateTime) -> Self {
+        Self::of_days(Day::from_time(since), Day::from_time(now + time::Duration::HOUR))
+    }
+
+    /// Of the messages that were sent since a time, those that had waited for less than a day. These are nearly all,
+    /// unless they are reminders. [`sent_since`](crate::outbox::tally::sent_since) finds the others.
+    pub(super) fn sent_promptly_since(since: OffsetDateTime, now: OffsetDateTime) -> Self {
+        Self::accepted_since(since - time::Duration::DAY, now)
+    }
+
+    pub(super) fn min(self) -> Uuid {
+        self.min
+    }
+
+    pub(super) fn max(self) -> Uuid {
+        self.max
+    }
+
+    /// The lowest ID above it.
+    pub(super) fn below(self) -> Uuid {
+        Uuid::from_u128(self.max.as_u128().saturating_add(1))
+    }
+
+    pub(super) fn first_day(self) -> Day {
+        Day::from_id(self.min)
+    }
+
+    pub(super) fn contains(self, id: Uuid) -> bool {
+        (self.min..=self.max).contains(&id)
+    }
 }
 
-/// Divides items into the groups that one statement may read, the newest first. Mostly there is only one.
-pub(super) fn by_span<T>(items: Vec<T>, id: fn(&T) -> Uuid) -> Vec<Vec<T>> {
-    let day = |item: &T| Day::from_id(id(item)).0.to_julian_day();
-    let newest = items.iter().map(day).max().unwrap_or_default();
-    let mut spans = BTreeMap::<usize, Vec<T>>::new();
+/// Divides items among statements, the newest first. Within a span, they keep their order. Mostly there is only one.
+pub(super) fn spans<T>(items: impl IntoIterator<Item = T>, id: impl Fn(&T) -> Uuid) -> Vec<Span<T>> {
+    const MS_PER_DAY: u128 = 24 * 60 * 60 * 1_000;
+    let day = |id: Uuid| (id.as_u128() >> 80) / MS_PER_DAY;
+    let items = Vec::from_iter(items);
+    let newest = items.iter().map(|item| day(id(item))).max().unwrap_or_default();
+    let mut spans = BTreeMap::new();
     for item in items {
-        spans.entry(newest.abs_diff(day(&item)) as usize / MAX_DAYS_PER_STATEMENT).or_default().push(item);
+        let id = id(&item);
+        let month = (newest - day(id)) / u128::from(MAX_DAYS.unsigned_abs());
+        let span = spans.entry(month).or_insert(Span { items: Vec::new(), range: IdRange::EMPTY });
+        span.range = IdRange { min: span.range.min.min(id), max: span.range.max.max(id) };
+        span.items.push(item);
     }
     spans.into_values().collect()
 }
 
-/// The range of the ids of messages that were accepted since a time, for the same purpose. It leaves out the
-/// partitions of the coming days, but for an hour in case the clocks differ.
-pub(super) fn ids_since(since: OffsetDateTime, now: OffsetDateTime) -> (Uuid, Uuid) {
-    let below = Day::from_time(now + time::Duration::HOUR).plus(1).first_id();
-    (Day::from_time(since).first_id(), Uuid::from_u128(below.as_u128() - 1))
+pub(super) fn id_spans(ids: impl IntoIterator<Item = Uuid>) -> Vec<Span<Uuid>> {
+    spans(ids, |id| *id)
 }
 
-/// The same for messages that were sent since a time. It leaves out those that had waited for over a day, so it suits
-/// only a sample: the exact answer would take an index lookup in the partition of every day.
-pub(super) fn ids_sent_since(since: OffsetDateTime, now: OffsetDateTime) -> (Uuid, Uuid) {
-    ids_since(since - time::Duration::DAY, now)
+/// The same for whole days. Each range has all IDs of its days.
+pub(super) fn day_spans<T>(items: impl IntoIterator<Item = T>, day: impl Fn(&T) -> Day) -> Vec<Span<T>> {
+    let mut spans = spans(items, |item| day(item).first_id());
+    for Span { range, .. } in &mut spans {
+        *range = IdRange::of_days(range.first_day(), Day::from_id(range.max));
+    }
+    spans
 }
 
 #[cfg(test)]
@@ -121,6 +184,28 @@ mod tests {
         assert!(id_at(datetime!(2026-11-30 23:59:59.999 UTC)) < day.first_id());
         assert!(id_at(datetime!(2026-12-02 00:00 UTC)) >= day.plus(1).first_id());
         assert_eq!((Day::from_id(first), Day::from_id(last)), (day, day));
+    }
+
+    #[test]
+    fn no_range_is_wider_than_a_month_and_spans_have_each_id_in_their_range() {
+        let now = datetime!(2026-12-01 23:30 UTC);
+        let today = Day::from_time(now);
+        let ids = Vec::from_iter((0..400).map(|days| MessageId::new_at(now - time::Duration::days(days)).as_uuid()));
+        let by_id = id_spans(ids.iter().copied());
+        let by_day = day_spans(ids.iter().copied(), |id| Day::from_id(*id));
+        for spans in [&by_id, &by_day] {
+            assert_eq!(Vec::from_iter(spans.iter().flat_map(|span| span.items.clone())), ids);
+            assert!(spans.iter().all(|span| span.items.iter().all(|id| span.range.contains(*id))));
+        }
+        let long_ago = today.plus(-400);
+        let others = [
+            IdRange::of_days(long_ago, today),
+            IdRange::month_until(today),
+            IdRange::sent_promptly_since(long_ago.start(), now),
+        ];
+        for range in by_id.iter().chain(&by_day).map(|span| span.range).chain(others) {
+            assert!(Day::from_id(range.max()) < range.first_day().plus(MAX_DAYS), "{range:?}");
+        }
     }
 
     #[test]

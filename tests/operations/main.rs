@@ -15,6 +15,7 @@ mod events;
 mod further_recipients;
 mod problem_texts;
 mod refused_emails;
+mod reminders;
 mod resend;
 mod search;
 mod sensitive;

@@ -48,7 +48,8 @@ impl Template {
     }
 }
 
-async fn start_trusting(options: PostgresOptions) -> Postgres {
+/// Starts one with these options.
+pub async fn start_trusting(options: PostgresOptions) -> Postgres {
     let postgres = Postgres::start(options).await.expect("a Postgres");
     let mut admin = PgConnection::connect(&postgres.url("postgres")).await.expect("it takes connections");
     let access: String = sqlx::query_scalar("show hba_file").fetch_one(&mut admin).await.expect("its path");

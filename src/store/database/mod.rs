@@ -40,7 +40,7 @@ pub(super) use self::{
     call_groups::CallGroups,
     connector::close_connection,
     listener::ListenConnection,
-    transaction::{Plans, Tx, quoted},
+    transaction::{InTurn, Plans, Tx, quoted},
 };
 pub use self::{pool::no_answer, requirements::IS_DIRECT, servers::Servers};
 use self::{

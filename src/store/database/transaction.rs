@@ -55,6 +55,31 @@ impl Tx {
     }
 }
 
+/// Goes through the spans of IDs that one transaction reads, and gives back the locks on the partitions of each before
+/// the next. It does that by a savepoint, so **whatever is written for a span is undone.**
+pub(crate) struct InTurn<T> {
+    spans: std::vec::IntoIter<T>,
+    has_savepoint: bool,
+}
+
+impl<T> InTurn<T> {
+    pub(crate) fn new(spans: Vec<T>) -> Self {
+        Self { spans: spans.into_iter(), has_savepoint: false }
+    }
+
+    /// Runs no statement if there is only one span.
+    pub(crate) async fn next(&mut self, tx: &mut Tx) -> sqlx::Result<Option<T>> {
+        if self.has_savepoint {
+            sqlx::raw_sql("rollback to savepoint span; release savepoint span").execute(&mut *tx).await?;
+        }
+        self.has_savepoint = self.spans.len() > 1;
+        if self.has_savepoint {
+            sqlx::raw_sql("savepoint span").execute(tx).await?;
+        }
+        Ok(self.spans.next())
+    }
+}
+
 impl fmt::Debug for Tx {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Tx").field("pooling", &self.pooling).finish_non_exhaustive()

@@ -7,7 +7,11 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{EventLog, EventRow};
-use crate::{Metadata, StoreError, day::id_range, error::unreadable};
+use crate::{
+    Metadata, StoreError,
+    day::{Span, id_spans},
+    error::unreadable,
+};
 
 /// Identifies an event. It is the same in streams and in every attempt of a webhook.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -106,15 +110,14 @@ pub(crate) struct EventMessage {
 }
 
 impl EventLog {
-    /// The stored messages of these rows, by ID. Runs one SQL statement if there are rows.
+    /// The stored messages of these rows, by ID. Runs one SQL statement for those of a month.
     pub(crate) async fn messages_of(&self, rows: &[ClientEventRow]) -> Result<HashMap<Uuid, EventMessage>, StoreError> {
-        if rows.is_empty() {
-            return Ok(HashMap::new());
+        let mut messages = Vec::new();
+        for Span { items: ids, range } in id_spans(rows.iter().map(|row| row.message_id)) {
+            let statement =
+                || sqlx::query_file_as!(EventMessage, "events/messages.sql", &ids, range.min(), range.max());
+            messages.extend(self.database.general_pool.fetch_all_with_retries("event_recipients", statement).await?);
         }
-        let ids: Vec<Uuid> = rows.iter().map(|row| row.message_id).collect();
-        let (min_id, max_id) = id_range(&ids);
-        let statement = || sqlx::query_file_as!(EventMessage, "events/messages.sql", &ids, min_id, max_id);
-        let messages = self.database.general_pool.fetch_all_with_retries("event_recipients", statement).await?;
         Ok(messages.into_iter().map(|message| (message.id, message)).collect())
     }
 

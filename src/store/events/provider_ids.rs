@@ -12,7 +12,12 @@ use postrider_primitives::boxed;
 use uuid::Uuid;
 
 use super::EventLog;
-use crate::{StoreError, database::BY_INDEX, day::ids_sent_since};
+use crate::{
+    StoreError,
+    database::BY_INDEX,
+    day::{IdRange, id_spans},
+    outbox::tally,
+};
 
 /// An event younger than this may have arrived before the outcome of its attempt was stored, and with it the provider's
 /// id. If the message of such an event is not found, it is looked up a second time.
@@ -35,16 +40,28 @@ impl EventLog {
         });
         // Most events are about recent messages, and a lookup in all days opens the partition of each.
         let now = self.database.clock.now();
-        let recent_ids = ids_sent_since(now, now);
+        let recent_ids = IdRange::sent_promptly_since(now, now);
         self.look_up_provider_ids(&mut open, others, recent_ids).await?;
         let recent_since = now - RECENT_EVENT_AGE;
         if open.iter().any(|incoming| incoming.event.at > recent_since) {
             tokio::time::sleep(SECOND_LOOKUP_DELAY).await;
             self.look_up_provider_ids(&mut open, others, recent_ids).await?;
         }
-        let lowest = open.iter().map(|incoming| incoming.message_id.map_or(Uuid::nil(), MessageId::as_uuid)).min();
-        let Some(lowest) = lowest.filter(|id| *id < recent_ids.0) else { return Ok(()) };
-        self.look_up_provider_ids(&mut open, others, (lowest, recent_ids.0)).await
+        for range in self.older_ranges(&open, recent_ids.min()).await? {
+            self.look_up_provider_ids(&mut open, others, range).await?;
+        }
+        Ok(())
+    }
+
+    /// Where the messages of these events can be, below an ID.
+    async fn older_ranges(&self, events: &[&mut IncomingEvent], below: Uuid) -> Result<Vec<IdRange>, StoreError> {
+        let named: Option<Vec<MessageId>> = events.iter().map(|incoming| incoming.message_id).collect();
+        if let Some(named) = named {
+            let older = id_spans(named.into_iter().map(MessageId::as_uuid).filter(|id| *id < below));
+            return Ok(older.into_iter().map(|span| span.range).collect());
+        }
+        let pool = &self.database.general_pool;
+        pool.with_retries("record_events", || tally::tried_below(pool, below)).await
     }
 
     /// Whether one of the words is our ID, or the provider's, of a recent email whose event is still awaited from it.
@@ -52,9 +69,10 @@ impl EventLog {
     pub async fn names_unreported(&self, provider: &str, words: &[String]) -> Result<bool, StoreError> {
         let ids: Vec<Uuid> = words.iter().filter_map(|word| word.parse().ok()).collect();
         let now = self.database.clock.now();
-        let (min_id, max_id) = ids_sent_since(now, now);
+        let recent = IdRange::sent_promptly_since(now, now);
         let database = self.database.general_pool.with_settings(BY_INDEX);
-        let statement = sqlx::query_file_scalar!("events/names_unreported.sql", provider, &ids, words, min_id, max_id);
+        let statement =
+            sqlx::query_file_scalar!("events/names_unreported.sql", provider, &ids, words, recent.min(), recent.max());
         Ok(statement.fetch_one(&database).await?)
     }
 
@@ -78,7 +96,7 @@ impl EventLog {
         &self,
         open: &mut Vec<&mut IncomingEvent>,
         others: &[ProviderName],
-        (min_id, max_id): (Uuid, Uuid),
+        range: IdRange,
     ) -> Result<(), StoreError> {
         let wanted: Vec<&str> = open.iter().filter_map(|incoming| provider_id(incoming)).collect();
         if wanted.is_empty() {
@@ -104,8 +122,8 @@ impl EventLog {
                 having count(distinct message_id) = 1
                 "#,
                 &wanted as _,
-                min_id,
-                max_id
+                range.min(),
+                range.max()
             )
         };
         let rows = database.fetch_all_with_retries("record_events", statement).await?;

@@ -2,7 +2,7 @@
 //! stops retries and copies that the events have made needless.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeSet, HashMap},
     time::Duration,
 };
 
@@ -25,8 +25,8 @@ use super::EventLog;
 use crate::{
     Outbox, StoreError,
     checks::test_emails::record_test_events,
-    database::{BY_INDEX, Tx, transaction},
-    day::{Day, id_range},
+    database::{BY_INDEX, InTurn, Tx, transaction},
+    day::{Span, id_spans},
 };
 
 /// The maximum number of events that one transaction stores.
@@ -254,19 +254,13 @@ pub(super) struct FoundMessage {
     due_at: OffsetDateTime,
 }
 
-/// Looks up the messages of these events. Runs one SQL statement for each day, so that an id is looked up only in its
-/// own partition.
+/// Looks up the messages of these events. Runs one SQL statement for those of a month.
 pub(super) async fn find_messages(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<HashMap<Uuid, FoundMessage>> {
-    let mut days: BTreeMap<Day, Vec<Uuid>> = BTreeMap::new();
-    for id in events.iter().filter_map(|incoming| incoming.message_id).map(MessageId::as_uuid) {
-        days.entry(Day::from_id(id)).or_default().push(id);
-    }
-    let mut messages = HashMap::with_capacity(events.len());
-    for mut ids in days.into_values() {
-        // With sorted ids, each page of the index is read only once.
-        ids.sort_unstable();
-        ids.dedup();
-        let (min_id, max_id) = id_range(&ids);
+    // With sorted ids, each page of the index is read only once.
+    let ids = BTreeSet::from_iter(events.iter().filter_map(|incoming| incoming.message_id).map(MessageId::as_uuid));
+    let mut messages = HashMap::with_capacity(ids.len());
+    let mut spans = InTurn::new(id_spans(ids));
+    while let Some(Span { items: ids, range }) = spans.next(tx).await? {
         let statement = sqlx::query_as!(
             FoundMessage,
             r#"
@@ -284,8 +278,8 @@ pub(super) async fn find_messages(tx: &mut Tx, events: &[&IncomingEvent]) -> sql
             ) as found
             "#,
             &ids,
-            min_id,
-            max_id,
+            range.min(),
+            range.max(),
             ERASED_ADDRESS
         );
         messages.extend(statement.fetch_all(&mut *tx).await?.into_iter().map(|message| (message.id, message)));

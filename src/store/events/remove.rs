@@ -8,7 +8,12 @@ use postrider_primitives::boxed;
 use uuid::Uuid;
 
 use super::EventLog;
-use crate::{StoreError, address_pattern::AddressPattern, day::Day, error::interval};
+use crate::{
+    StoreError,
+    address_pattern::AddressPattern,
+    day::{Day, IdRange},
+    error::interval,
+};
 
 /// Removes events past their retention. Any number of processes may run it concurrently.
 pub struct EventRetention {
@@ -40,21 +45,39 @@ impl EventRetention {
         }
         let cutoff_day = Day::from_time(self.log.database.read_time().await? - age);
 
-        let database = &self.log.database.slow_query_pool;
-        let batch = i64::from(self.messages.batch);
-        let kept_for = interval(self.kept_for);
-        let mut after = Some((Uuid::nil(), i64::MIN));
-        while let Some((id, fingerprint)) = after {
-            let statement = || {
-                sqlx::query_file!("events/remove.sql", id, fingerprint, cutoff_day.first_id(), batch, kept_for)
-                    .fetch_optional(database)
-            };
-            after = database.with_retries("remove", statement).await?.map(|last| (last.message_id, last.fingerprint));
-        }
+        self.remove_delivery_events(cutoff_day.first_id()).await?;
         self.log.remove_withheld(cutoff_day.first_id()).await?;
         self.log.remove_status_events(self.kept_for, self.messages.batch).await?;
         self.last_cutoff_day = Some(cutoff_day);
         Ok(())
+    }
+
+    /// Goes through the events of the messages below an ID, a month at a time and the newest month first.
+    async fn remove_delivery_events(&self, mut below: Uuid) -> Result<(), StoreError> {
+        let database = &self.log.database.slow_query_pool;
+        let batch = i64::from(self.messages.batch);
+        let kept_for = interval(self.kept_for);
+        loop {
+            let newest = || {
+                sqlx::query_scalar!(
+                    "select message_id from delivery_event where message_id < $1 order by message_id desc limit 1",
+                    below
+                )
+                .fetch_optional(database)
+            };
+            let Some(newest) = database.with_retries("remove", newest).await? else { return Ok(()) };
+            let month = IdRange::month_until(Day::from_id(newest));
+            let mut after = Some((month.min(), i64::MIN));
+            while let Some((id, fingerprint)) = after {
+                let statement = || {
+                    sqlx::query_file!("events/remove.sql", id, fingerprint, month.below(), batch, kept_for)
+                        .fetch_optional(database)
+                };
+                let last = database.with_retries("remove", statement).await?;
+                after = last.map(|last| (last.message_id, last.fingerprint));
+            }
+            below = month.min();
+        }
     }
 }
 

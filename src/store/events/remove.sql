@@ -22,6 +22,7 @@ deleted as (
             select id
             from message
             where message.id = batch.message_id
+                and message.id >= $1
                 and message.id < $3
             limit 1
         ) as stored on true

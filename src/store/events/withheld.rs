@@ -23,7 +23,11 @@ use super::{
     EventLog, EventRow,
     record::{MatchedEvent, StoredEvents, find_messages, fingerprint, plausible_time, stored_code},
 };
-use crate::{Change, Extent, Mode, Outbox, StoreError, database::Tx, outbox::change};
+use crate::{
+    Change, Extent, Mode, Outbox, StoreError,
+    database::Tx,
+    outbox::{change, envelopes},
+};
 
 /// A row of `withheld_bounce`. One without a `bounce_reason` is a delay.
 struct WithheldBounce {
@@ -125,16 +129,15 @@ impl EventLog {
 
     /// Removes the withheld bounces of the messages below this ID that are gone.
     pub(super) async fn remove_withheld(&self, below: Uuid) -> Result<(), StoreError> {
-        let statement = || {
-            sqlx::query!(
-                "
-                delete from withheld_bounce
-                where message_id < $1
-                    and (select true from message where id = message_id and id < $1 limit 1) is null
-                ",
-                below
-            )
+        let pool = &self.database.slow_query_pool;
+        let old = || {
+            sqlx::query_scalar!("select distinct message_id from withheld_bounce where message_id < $1", below)
+                .fetch_all(pool)
         };
+        let mut gone = pool.with_retries("remove", old).await?;
+        let stored = envelopes::read(pool, "remove", gone.clone()).await?;
+        gone.retain(|id| !stored.contains_key(id));
+        let statement = || sqlx::query!("delete from withheld_bounce where message_id = any ($1)", &gone);
         self.database.slow_query_pool.execute_with_retries("remove", statement).await.map(drop)
     }
 }

@@ -23,6 +23,7 @@ use super::{
 use crate::{
     AcceptResult, Change, CopyLinks, Extent, LaneId, Mode, NewMessage, StoreError,
     database::{BY_INDEX, Tx, transaction::COPIES_LOCK},
+    day::spans,
 };
 
 /// The result of storing a [`NewCopy`].
@@ -47,7 +48,7 @@ type Conflicts = HashMap<MessageId, CopyResult>;
 
 impl Outbox {
     /// Stores copies of different messages, and returns the result of each, in their order. Runs two statements for
-    /// their lanes, one transaction, and further statements if a key was used before.
+    /// their lanes, one transaction for those of a month, and further statements if a key was used before.
     #[boxed]
     pub async fn accept_copies(&self, copies: &[NewCopy]) -> Result<Vec<CopyResult>, StoreError> {
         if copies.is_empty() {
@@ -63,8 +64,14 @@ impl Outbox {
         let rows: Vec<NewRow<'_>> = (0..copies.len())
             .map(|index| NewRow { new: messages[index], content: &contents[index], lane: lanes[index], claim: None })
             .collect();
-        let (stored, conflicts) =
-            self.database.general_pool.with_retries("accept", || self.commit_copies(copies, &rows)).await?;
+        let (mut stored, mut conflicts) = (StoredMessages::new(), Conflicts::new());
+        for span in spans(copies.iter().zip(rows.iter().copied()), |(copy, _)| copy.first.as_uuid()) {
+            let (copies, rows): (Vec<&NewCopy>, Vec<NewRow<'_>>) = span.items.into_iter().unzip();
+            let of_span =
+                self.database.general_pool.with_retries("accept", || self.commit_copies(&copies, &rows)).await?;
+            stored.extend(of_span.0);
+            conflicts.extend(of_span.1);
+        }
         if stored.values().any(|row| !row.is_inserted) {
             self.wait_for_standby().await?;
         }
@@ -92,7 +99,7 @@ impl Outbox {
     /// Stores the copies that have no conflict, and their links. A retry after a lost reply stores nothing twice.
     async fn commit_copies(
         &self,
-        copies: &[NewCopy],
+        copies: &[&NewCopy],
         rows: &[NewRow<'_>],
     ) -> sqlx::Result<(StoredMessages, Conflicts)> {
         let first_ids: Vec<MessageId> = copies.iter().map(|copy| copy.first).collect();
@@ -114,7 +121,7 @@ impl Outbox {
         }
         let stored = insert_unclaimed(&mut tx, &allowed).await?;
         let linked: Vec<&NewCopy> =
-            copies.iter().filter(|copy| stored.contains_key(&copy.new.message.id.as_uuid())).collect();
+            copies.iter().copied().filter(|copy| stored.contains_key(&copy.new.message.id.as_uuid())).collect();
         copy_links::insert(&mut tx, &linked).await?;
         give_way(&mut tx, &mut members).await?;
         self.commit(tx, &mut members, Mode::Write).await?;
@@ -126,15 +133,17 @@ impl Outbox {
     /// made, as when another recipient is confirmed.
     #[boxed]
     pub async fn cancel_replaced(&self, ids: &[MessageId]) -> Result<(), StoreError> {
-        let ids = change::distinct(&change::uuids(ids));
-        let transaction = || async {
-            let (mut tx, mut changes) = change::begin(&self.database, &ids, Mode::Write, Extent::History).await?;
-            give_way(&mut tx, &mut changes).await?;
-            self.commit(tx, &mut changes, Mode::Write).await?;
-            self.trace_ends(&changes);
-            Ok(())
-        };
-        self.database.general_pool.with_retries("cancel", transaction).await
+        for ids in &change::batches(&change::uuids(ids)) {
+            let transaction = || async {
+                let (mut tx, mut changes) = change::begin(&self.database, ids, Mode::Write, Extent::History).await?;
+                give_way(&mut tx, &mut changes).await?;
+                self.commit(tx, &mut changes, Mode::Write).await?;
+                self.trace_ends(&changes);
+                Ok(())
+            };
+            self.database.general_pool.with_retries("cancel", transaction).await?;
+        }
+        Ok(())
     }
 
     /// Finds out why a copy was not inserted although it conflicts with no link.

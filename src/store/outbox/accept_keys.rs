@@ -14,7 +14,7 @@ use super::{
     Outbox,
     dispatch::{AcceptResult, IdempotencyKey},
 };
-use crate::{NewMessage, StoreError, day::id_range, error::unreadable};
+use crate::{NewMessage, StoreError, day::id_spans, error::unreadable};
 
 /// Which final statuses a lookup of keys reads. They are in the tables of their days, which may be locked.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -131,13 +131,11 @@ impl Outbox {
 
     /// This is a statement of its own, so that it opens only the partitions of these messages.
     async fn final_statuses(&self, ids: &[Uuid]) -> Result<HashMap<Uuid, String>, StoreError> {
-        if ids.is_empty() {
-            return Ok(HashMap::new());
-        }
-        let (min_id, max_id) = id_range(ids);
-        let statement = || {
-            sqlx::query!(
-                r#"
+        let mut statuses = HashMap::new();
+        for span in id_spans(ids.iter().copied()) {
+            let statement = || {
+                sqlx::query!(
+                    r#"
                 select wanted.id as "id!", final.status::text as "status!"
                 from unnest($1::uuid[]) as wanted (id)
                 cross join lateral (
@@ -150,14 +148,16 @@ impl Outbox {
                     limit 1
                 ) as final
                 "#,
-                ids,
-                min_id,
-                max_id
-            )
-            .fetch_all(&self.database.general_pool)
-        };
-        let rows = self.database.general_pool.with_retries("accept", statement).await?;
-        Ok(rows.into_iter().map(|row| (row.id, row.status)).collect())
+                    &span.items,
+                    span.range.min(),
+                    span.range.max()
+                )
+                .fetch_all(&self.database.general_pool)
+            };
+            let rows = self.database.general_pool.with_retries("accept", statement).await?;
+            statuses.extend(rows.into_iter().map(|row| (row.id, row.status)));
+        }
+        Ok(statuses)
     }
 
     /// Deletes the idempotency keys of these messages. A key that another message has taken meanwhile is kept.

@@ -7,17 +7,17 @@ use postrider_primitives::boxed;
 use uuid::Uuid;
 
 use super::Outbox;
-use crate::{StoreError, day::id_range, error::read_id};
+use crate::{StoreError, day::id_spans, error::read_id};
 
 impl Outbox {
-    /// Returns the given ids that belong to a message or are an alias. Runs one SQL statement.
+    /// Returns the given ids that belong to a message or are an alias. Runs one SQL statement for those of a month.
     #[boxed]
     pub async fn known_ids(&self, ids: &[MessageId]) -> Result<HashSet<MessageId>, StoreError> {
-        let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
-        let (min_id, max_id) = id_range(&uuids);
-        let statement = || {
-            sqlx::query_scalar!(
-                r#"
+        let mut known = Vec::new();
+        for span in id_spans(ids.iter().map(|id| id.as_uuid())) {
+            let statement = || {
+                sqlx::query_scalar!(
+                    r#"
                 select wanted.id as "id!"
                 from unnest($1::uuid[]) as wanted (id)
                 cross join lateral (
@@ -33,13 +33,14 @@ impl Outbox {
                     limit 1
                 ) as found
                 "#,
-                &uuids,
-                min_id,
-                max_id
-            )
-            .fetch_all(&self.database.general_pool)
-        };
-        let known = self.database.general_pool.with_retries("query", statement).await?;
+                    &span.items,
+                    span.range.min(),
+                    span.range.max()
+                )
+                .fetch_all(&self.database.general_pool)
+            };
+            known.extend(self.database.general_pool.with_retries("query", statement).await?);
+        }
         known.into_iter().map(read_id).collect()
     }
 

@@ -15,13 +15,13 @@ with bounds as materialized (
         pg_snapshot_xmax(pg_current_snapshot()) as first_unassigned
 ),
 opening as materialized (
-    select tally.ctid as row_address, tally.day, tally.status, tally.n, tally.xact
+    select tally.ctid as row_address, tally.day, tally.status, tally.n, tally.xact, tally.changed_at
     from bounds
     join tally on tally.xact >= bounds.first
     where tally.is_opening
 ),
 changes as materialized (
-    select tally.ctid as row_address, tally.day, tally.status, tally.n, tally.xact
+    select tally.ctid as row_address, tally.day, tally.status, tally.n, tally.xact, tally.changed_at
     from bounds
     join tally on tally.xact >= bounds.first
     where not tally.is_opening
@@ -29,10 +29,10 @@ changes as materialized (
     limit $1
 ),
 replaced as materialized (
-    select row_address, day, status, n, xact
+    select row_address, day, status, n, xact, changed_at
     from opening
     union all
-    select row_address, day, status, n, xact
+    select row_address, day, status, n, xact, changed_at
     from changes
 ),
 deleted as (
@@ -53,15 +53,17 @@ next_start as materialized (
     ) as last_replaced on true
 ),
 balance as (
-    insert into tally (day, status, n, xact, is_opening)
-    select replaced.day, replaced.status, sum(replaced.n), next_start.xact, true
+    insert into tally (day, status, n, xact, is_opening, changed_at)
+    select
+        replaced.day, replaced.status, sum(replaced.n), next_start.xact, true,
+        coalesce(max(replaced.changed_at) filter (where replaced.n > 0), now())
     from replaced
     cross join next_start
     group by replaced.day, replaced.status, next_start.xact
     having sum(replaced.n) <> 0
     union all
     -- Even if all sums are zero, one row says where reading has to begin.
-    select date '1970-01-01', 'NOT_YET_SENT', 0, next_start.xact, true
+    select date '1970-01-01', 'NOT_YET_SENT', 0, next_start.xact, true, now()
     from next_start
 )
 select count(*) as "count!"

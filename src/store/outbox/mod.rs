@@ -10,6 +10,7 @@ pub(crate) mod change;
 mod content;
 mod copy_links;
 mod dispatch;
+pub(crate) mod envelopes;
 mod indexes;
 mod lanes;
 mod manage;
@@ -20,7 +21,7 @@ pub(crate) mod plan_limits;
 mod refuse;
 mod restored;
 mod retention;
-mod tally;
+pub(crate) mod tally;
 mod write_probe;
 
 use std::{sync::Arc, time::Duration};
@@ -54,9 +55,7 @@ pub use lanes::{LaneDue, LaneMode};
 pub use manage::{
     StatusSnapshot, StatusVersion,
     acceptance::Acceptance,
-    backlog::{
-        Backlog, BacklogCache, FailedGroup, LaneBacklog, OldestWaiting, UnsentGroup, WaitingSender, WrongAddresses,
-    },
+    backlog::{Backlog, BacklogCache, FailedGroup, LaneBacklog, OldestWaiting, UnsentGroup, WrongAddresses},
     erase::ErasureMode,
     history::HISTORY_ENDS,
     list::{
@@ -67,6 +66,7 @@ pub use manage::{
     requeue::{BackoffPosition, EndedBackoffs},
     retry::RetryOptions,
     short_histories::{LONG_HISTORIES_PER_READ, ShortHistories},
+    waiting_senders::WaitingSender,
 };
 pub(super) use manage::{
     history::EntryRow,

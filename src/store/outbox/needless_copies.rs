@@ -2,23 +2,18 @@
 
 use postrider_email::{
     delivery::{Event, Reach},
-    message::{RecipientIndex, address_key},
+    message::{MessageId, RecipientIndex, address_key},
 };
-use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::change;
-use crate::{
-    Change, Mode, Outbox, StoreError,
-    day::{Day, id_range, ids_since},
-};
+use crate::{Change, Mode, Outbox, StoreError};
 
 /// An unfinished copy, and a message that it descends from.
 struct UnfinishedCopy {
     first_id: Uuid,
     id: Uuid,
     is_exclusive: bool,
-    accepted_at: OffsetDateTime,
 }
 
 impl Outbox {
@@ -27,9 +22,7 @@ impl Outbox {
         if first_ids.is_empty() {
             return Ok(());
         }
-        let (min_id, max_id) = ids_since(Day::from_id(id_range(first_ids).0).start(), self.database.clock.now());
-        let statement =
-            || sqlx::query_file_as!(UnfinishedCopy, "outbox/needless_copies.sql", first_ids, min_id, max_id);
+        let statement = || sqlx::query_file_as!(UnfinishedCopy, "outbox/needless_copies.sql", first_ids);
         let mut copies = self.database.general_pool.fetch_all_with_retries("cancel", statement).await?;
         let first_ids = Vec::from_iter(copies.iter().map(|copy| copy.first_id));
         let mut firsts = self.read_stored("cancel", &first_ids).await?;
@@ -69,7 +62,8 @@ impl UnfinishedCopy {
         let was_known = history.reports.iter().any(|report| {
             report.recipient_index == Some(recipient)
                 && report.event.kind.shows_delivery()
-                && report.received_at <= self.accepted_at
+                && MessageId::from_uuid(self.id)
+                    .is_ok_and(|copy| report.received_at.truncate_to_millisecond() <= copy.time())
         });
         history.reach(recipient) == Reach::Delivered && (self.is_exclusive || !was_known)
     }

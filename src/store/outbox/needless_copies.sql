@@ -1,7 +1,6 @@
 -- Finds the unfinished copies of these messages, including copies of copies.
 --
---  $1      the first messages
---  $2, $3  the lowest and the highest id that a copy of them can have
+--  $1  the first messages
 with recursive link (first_id, copy_id, is_exclusive) as (
     select id, id, false
     from unnest($1::uuid[]) as wanted (id)
@@ -23,16 +22,7 @@ with recursive link (first_id, copy_id, is_exclusive) as (
         limit 1
     ) as stored
 )
-select
-    link.first_id as "first_id!", link.copy_id as "id!", link.is_exclusive as "is_exclusive!",
-    copy.accepted_at as "accepted_at!"
+select link.first_id as "first_id!", link.copy_id as "id!", link.is_exclusive as "is_exclusive!"
 from link
-cross join lateral (
-    select accepted_at
-    from message
-    where message.id = link.copy_id
-        and message.id between $2 and $3
-        and exists (select from pending where pending.id = link.copy_id)
-    limit 1
-) as copy
 where link.copy_id <> link.first_id
+    and (select true from pending where pending.id = link.copy_id)

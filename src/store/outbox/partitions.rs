@@ -140,6 +140,20 @@ impl Outbox {
         }
     }
 
+    /// The days whose messages can be read. This is faster than a list of all partitions.
+    pub(super) async fn attached_days(&self) -> Result<Vec<Day>, StoreError> {
+        let statement = sqlx::query_scalar!(
+            r#"
+            select inhrelid::regclass::text as "name!"
+            from pg_inherits
+            where inhparent = 'message'::regclass
+                and not inhdetachpending
+            "#
+        );
+        let names = statement.fetch_all(&self.database.general_pool).await?;
+        Ok(names.iter().filter_map(|name| Day::parse("message", name)).collect())
+    }
+
     /// Lists all partitions, the oldest day first, and within a day `message` before `event`. They are detached in this
     /// order, so that two half-detached days do not wait for each other.
     pub(super) async fn list_partitions(&self) -> Result<Vec<Partition>, StoreError> {

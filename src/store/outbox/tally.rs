@@ -1,19 +1,22 @@
 //! The tally counts the messages in each status. Every statement that changes a status also inserts a delta row. This
 //! module compacts the deltas into sums, reads the counts, and reserves quotas.
 
-use std::time::Duration;
+use std::{cmp::Reverse, time::Duration};
 
 use postrider_email::{
     delivery::Status,
     message::{ClientId, Priority},
 };
 use postrider_primitives::boxed;
-use time::Date;
+use sqlx::PgExecutor;
+use time::{Date, OffsetDateTime};
+use uuid::Uuid;
 
 use super::Outbox;
 use crate::{
     StoreError,
     database::{BY_INDEX, Runner, transaction},
+    day::{Day, IdRange, Span, day_spans},
     error::unreadable,
 };
 
@@ -247,4 +250,54 @@ impl Outbox {
         .await?;
         Ok(())
     }
+}
+
+/// Days on which messages were accepted that have been sent lately.
+pub(crate) struct SentDays {
+    pub range: IdRange,
+    /// None of their messages was sent later.
+    pub until: OffsetDateTime,
+}
+
+/// Where the messages are that were sent since a time. The first range has the recent days. The others have days whose
+/// messages had waited for longer, those that have sent last first. Runs one SQL statement, which opens no partition.
+pub(crate) async fn sent_since(
+    database: impl PgExecutor<'_>,
+    since: OffsetDateTime,
+    now: OffsetDateTime,
+) -> sqlx::Result<Vec<SentDays>> {
+    let recent = IdRange::sent_promptly_since(since, now);
+    let statement = sqlx::query!(
+        r#"
+        select day, max(changed_at) as "until!"
+        from tally
+        where xact >= (select tally_from())
+            and status = 'SUCCESS_SENT'
+            and n > 0
+            and changed_at > $1
+            and day < $2
+        group by day
+        "#,
+        since,
+        recent.first_day().date()
+    );
+    let spans = day_spans(statement.fetch_all(database).await?, |row| Day::from(row.day));
+    let mut all = Vec::from_iter(spans.into_iter().map(|Span { items, range }| SentDays {
+        range,
+        until: items.iter().map(|row| row.until).fold(since, Ord::max),
+    }));
+    all.sort_by_key(|days| Reverse(days.until));
+    all.insert(0, SentDays { range: recent, until: now });
+    Ok(all)
+}
+
+/// The ranges of the days below an ID that have messages which a provider may have seen, newest first. Runs one SQL
+/// statement.
+pub(crate) async fn tried_below(database: impl PgExecutor<'_>, below: Uuid) -> sqlx::Result<Vec<IdRange>> {
+    let statement = sqlx::query_scalar!(
+        r#"select distinct day as "day!" from tally_sum() where status <> 'NOT_YET_SENT' and day < $1"#,
+        Day::from_id(below).date()
+    );
+    let spans = day_spans(statement.fetch_all(database).await?, |day| Day::from(*day));
+    Ok(spans.into_iter().map(|span| span.range).collect())
 }

@@ -18,7 +18,7 @@ use uuid::Uuid;
 
 use super::{Database, ErasureMode, Filter, ListQuery, SearchText, StoreError, address_pattern::AddressPattern};
 use crate::{
-    day::ids_since,
+    day::IdRange,
     outbox::{comparable, sender_pattern},
 };
 pub use queue::NewRefusal;
@@ -210,8 +210,7 @@ impl RefusedEmails {
             loose_words.push(word.to_owned());
         }
         let since = filter.accepted_after.unwrap_or(OffsetDateTime::UNIX_EPOCH);
-        let (min_id, max_id) = ids_since(since.saturating_sub(time::Duration::MINUTE), self.database.clock().now());
-        let statement = || {
+        let statement = |range: IdRange| {
             sqlx::query_file_as!(
                 RefusedEmail,
                 "refused_emails/list.sql",
@@ -225,12 +224,24 @@ impl RefusedEmails {
                 i64::try_from(limit).unwrap_or(i64::MAX),
                 i64::try_from(limit_per_group).unwrap_or(i64::MAX),
                 &loose_words,
-                min_id,
-                max_id,
+                range.min(),
+                range.max(),
                 sender_pattern(filter)
             )
         };
-        let mut refusals = self.database.general_pool.fetch_all_with_retries("list_refusals", statement).await?;
+        let pool = &self.database.general_pool;
+        let mut range =
+            IdRange::accepted_since(since.saturating_sub(time::Duration::MINUTE), self.database.clock().now());
+        let mut refusals = pool.fetch_all_with_retries("list_refusals", || statement(range)).await?;
+        // With a long retention, the retry of an old refusal is in an earlier month.
+        while refusals.last().is_some_and(|oldest| oldest.refused_at < range.first_day().start()) {
+            range = IdRange::month_until(range.first_day().plus(-1));
+            for earlier in pool.fetch_all_with_retries("list_refusals", || statement(range)).await? {
+                if let Some(refusal) = refusals.iter_mut().find(|refusal| refusal.id == earlier.id) {
+                    refusal.accepted_as = earlier.accepted_as.or(refusal.accepted_as);
+                }
+            }
+        }
         Box::pin(self.unlink_other_emails(&mut refusals)).await?;
         Ok(refusals)
     }

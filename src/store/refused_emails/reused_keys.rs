@@ -15,7 +15,7 @@ use super::{EmailSummary, NewRefusal, RefusedEmail, RefusedEmails, queue::Group}
 use crate::{
     StoreError,
     database::BY_INDEX,
-    day::id_range,
+    day::{Span, id_spans},
     outbox::texts::{self, MessageTexts},
 };
 
@@ -119,29 +119,30 @@ impl RefusedEmails {
         if ids.is_empty() {
             return Ok(());
         }
-        let ids = Vec::from_iter(ids);
-        let (min_id, max_id) = id_range(&ids);
         let pool = &self.database.general_pool;
-        let statement = || async {
-            let mut tx = pool.begin(BY_INDEX).await?;
-            let unsent = sqlx::query_scalar!(
-                "
+        let mut messages = Vec::new();
+        for Span { items: ids, range } in id_spans(ids) {
+            let statement = || async {
+                let mut tx = pool.begin(BY_INDEX).await?;
+                let unsent = sqlx::query_scalar!(
+                    "
                 select message_id
                 from event
                 where message_id = any ($1)
                     and message_id between $2 and $3
                     and status in ('CANCELED', 'EXPIRED')
                 ",
-                &ids,
-                min_id,
-                max_id
-            );
-            let unsent = unsent.fetch_all(&mut tx).await?;
-            let others = ids.iter().copied().filter(|id| !unsent.contains(id)).collect();
-            let messages = texts::read(&mut tx, others).await?;
-            tx.commit().await.map(|()| messages)
-        };
-        let messages = pool.with_retries("list_refusals", statement).await?;
+                    &ids,
+                    range.min(),
+                    range.max()
+                );
+                let unsent = unsent.fetch_all(&mut tx).await?;
+                let others = ids.iter().copied().filter(|id| !unsent.contains(id)).collect();
+                let messages = texts::read(&mut tx, others).await?;
+                tx.commit().await.map(|()| messages)
+            };
+            messages.extend(pool.with_retries("list_refusals", statement).await?);
+        }
         let messages: HashMap<Uuid, MessageTexts> = messages.into_iter().map(|message| (message.id, message)).collect();
         for refusal in refusals.iter_mut().filter(|refusal| refusal.has_candidate()) {
             let message = refusal.accepted_as.and_then(|id| messages.get(&id));

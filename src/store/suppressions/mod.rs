@@ -17,7 +17,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{Database, StoreError, address_pattern::AddressPattern, error::interval};
-use crate::{database::BY_INDEX, day::ids_since};
+use crate::{database::BY_INDEX, day::IdRange};
 
 /// Which entries to list. All conditions must hold.
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -252,7 +252,7 @@ impl SuppressionList {
             return Ok(Vec::new());
         }
         let now = self.database.clock.now();
-        let (min_id, max_id) = ids_since(now - max_age - time::Duration::days(30), now);
+        let month = IdRange::accepted_since(OffsetDateTime::UNIX_EPOCH, now);
         let statement = || {
             sqlx::query_file_as!(
                 BounceBurst,
@@ -260,8 +260,8 @@ impl SuppressionList {
                 interval(max_age),
                 i64::from(min_delivered),
                 i64::from(min_percent),
-                min_id,
-                max_id
+                month.min(),
+                month.max()
             )
         };
         self.database.slow_query_pool.fetch_all_with_retries("recent_bounces", statement).await

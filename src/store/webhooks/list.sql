@@ -5,12 +5,7 @@
 --  $4      the maximum number of webhooks
 select
     client as "client!", position as "position!", attempts as "attempts!", last_attempt_at, due_at,
-    last_error as "last_error!", message_id as "message_id!", fingerprint as "fingerprint!", kind, status,
-    -- A status event is about all recipients of its message.
-    case
-        when recipient is not null then array[recipient]
-        when status is not null then (select recipients from message where message.id = listed.message_id)
-    end as recipients
+    last_error as "last_error!", message_id as "message_id!", fingerprint as "fingerprint!", kind, status, recipient
 from (
     (
         select

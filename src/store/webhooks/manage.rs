@@ -12,7 +12,7 @@ use postrider_primitives::boxed;
 use time::OffsetDateTime;
 
 use super::WebhookQueue;
-use crate::{EventId, StoreError};
+use crate::{EventId, StoreError, outbox::envelopes};
 
 /// A webhook that has failed, and was not accepted since.
 #[derive(Clone, Debug)]
@@ -94,7 +94,7 @@ impl WebhookQueue {
     }
 
     /// Lists up to `limit` failed webhooks of one client or of all, ordered by client and position, starting after
-    /// `after`. Runs one SQL statement.
+    /// `after`.
     #[boxed]
     pub async fn failed_webhooks(
         &self,
@@ -112,12 +112,20 @@ impl WebhookQueue {
             )
         };
         let rows = self.database.general_pool.fetch_all_with_retries("webhook_list", statement).await?;
+        // A status event is about all recipients of its message.
+        let ended = rows.iter().filter(|row| row.status.is_some()).map(|row| row.message_id);
+        let envelopes = envelopes::read(&self.database.general_pool, "webhook_list", ended.collect()).await?;
+        let all_recipients = |id| envelopes.get(&id).map(|envelope| envelope.recipients.clone());
         let failed = rows.into_iter().map(|row| FailedWebhook {
             client: row.client,
             position: row.position,
             event_id: EventId { message_id: row.message_id, fingerprint: row.fingerprint },
             kind: row.kind.or_else(|| status_kind(row.status.as_deref()?)).unwrap_or_default(),
-            recipients: row.recipients.unwrap_or_default(),
+            recipients: row
+                .recipient
+                .map(|one| vec![one])
+                .or_else(|| row.status.and(all_recipients(row.message_id)))
+                .unwrap_or_default(),
             attempts: row.attempts,
             last_attempt_at: row.last_attempt_at,
             last_error: row.last_error,

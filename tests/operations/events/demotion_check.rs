@@ -11,7 +11,7 @@ use postrider_email::{
 use postrider_shared_health::{Demotion, DemotionScope, ProviderMode, demotion::DemotionSettings};
 use postrider_store::{DemotionCheck, Member, TestEmailAnswer};
 use postrider_test_support::{
-    outbox::{Draft, attempt, claim, settlement},
+    outbox::{DAY, Draft, attempt, claim, settlement},
     postgres::Database,
 };
 
@@ -58,12 +58,24 @@ impl East {
 
     /// A message that this provider has accepted.
     pub(super) async fn send(&self, provider: &str, recipients: &[&str]) -> MessageId {
+        self.send_draft(provider, recipients, Draft::default()).await
+    }
+
+    /// The same for a reminder that was scheduled so many days ago.
+    pub(super) async fn remind(&self, recipient: &str, days_ago: u32) -> MessageId {
+        let age = days_ago * DAY;
+        let outbox = &self.database.outbox;
+        outbox.create_partitions_of((outbox.clock().now() - age).date()).await.unwrap();
+        self.send_draft("east", &[recipient], Draft { age, wait: age, ..Draft::default() }).await
+    }
+
+    async fn send_draft(&self, provider: &str, recipients: &[&str], draft: Draft) -> MessageId {
         let database = &self.database;
-        let draft = Draft { recipients: recipients.len(), ..Draft::default() };
+        let draft = Draft { recipients: recipients.len(), ..draft };
         let id = draft.accept(&database.outbox, 1).await[0];
         let list = recipients.join(",");
         database.execute(&format!("update message set recipients = '{{{list}}}' where id = '{id}'")).await;
-        database.execute("update pending set due_at = now() - interval '1 minute'").await;
+        database.execute("update pending set due_at = now() - interval '1 minute', give_up_at = 'tomorrow'").await;
         let claimed = claim(&database.outbox, 1).await;
         let accepted = attempt(provider, &vec![OutcomeClass::Accepted; recipients.len()]);
         database
@@ -307,4 +319,20 @@ async fn one_silent_email_to_many_demotes_nobody() {
     east.database.execute("update event set finished_at = finished_at - interval '5 hours'").await;
     east.database.execute("update delivery_event set occurred_at = occurred_at - interval '5 hours'").await;
     assert!(!east.run().await);
+}
+
+#[tokio::test]
+async fn reminders_that_a_provider_drops_demote_it_from_when_they_were_due() {
+    let east = East::new().await;
+    east.database.execute("update event set finished_at = finished_at - interval '3 hours'").await;
+    east.database.execute("update delivery_event set received_at = now() - interval '3 hours'").await;
+    east.run().await;
+    for number in 0..12 {
+        east.remind(&format!("patient-{number}@{number}.example"), 5 + number % 2 * 60).await;
+    }
+    east.database.execute("update event set finished_at = finished_at - interval '2 hours'").await;
+    east.database.outbox.compact_tally().await.unwrap();
+    assert!(east.run().await);
+    let since = east.demotions().await[0].since;
+    assert!(since > east.database.outbox.clock().now() - DAY, "{since}");
 }

@@ -19,4 +19,4 @@ mod suppression;
 mod undelivered;
 mod unreported;
 mod webhook_cost;
-mod webhooks;
+pub(crate) mod webhooks;

@@ -153,3 +153,16 @@ async fn a_block_of_an_email_that_another_provider_sent_is_not_remembered() {
     reading.read().await;
     assert!(!reading.has("east", "ada@a.example") && reading.has("east", "bob@a.example"));
 }
+
+#[tokio::test]
+async fn a_reminder_without_a_report_counts_although_an_email_with_a_higher_id_was_delivered_before() {
+    let mut reading = Reading::new().await;
+    let east = &reading.east;
+    let earlier = east.send("east", &["ada@a.example"]).await;
+    east.report("east", earlier, 0, "DELIVERED", None).await;
+    east.database.execute("update delivery_event set received_at = now() - interval '10 minutes'").await;
+    east.remind("ada@a.example", 5).await;
+    reading.let_a_minute_pass().await;
+    reading.read().await;
+    assert!(reading.has("east", "ada@a.example"));
+}

@@ -173,3 +173,17 @@ async fn a_message_counts_until_each_recipient_has_an_event() {
         assert_eq!(counts(&east.database).await[0], expected);
     }
 }
+
+#[tokio::test]
+async fn a_reminder_counts_from_when_it_was_sent() {
+    let east = East::new().await;
+    assert_eq!(counts(&east.database).await[0], (0, 0));
+    let mut ids = Vec::new();
+    for days_ago in [5, 5, 5, 60] {
+        ids.push(east.remind("ada@a.example", days_ago).await);
+    }
+    pass(&east.database, "2 hours").await;
+    assert_eq!(counts(&east.database).await[0], (4, 2));
+    report(&east.database, &ids[2..]).await;
+    assert_eq!(counts(&east.database).await[0], (2, 2));
+}

@@ -48,7 +48,7 @@ const PREVIOUS: &str = "whsec_dGhlIGtleSB0aGF0IHNpZ25lZCBiZWZvcmUu";
 const WRONG: &str = "whsec_YSBrZXkgdGhhdCBuZXZlciBzaWduZWQgaXQu";
 
 /// Adds a webhook to a table of the settings.
-pub(super) fn with_webhook(setup: Setup, table: &str, endpoint: &HttpPeer) -> Setup {
+pub(crate) fn with_webhook(setup: Setup, table: &str, endpoint: &HttpPeer) -> Setup {
     let at = |key: &str| format!("{table}.webhook.{key}");
     let setup = setup.set(&at("url"), endpoint.url()).set(&at("secret"), SECRET);
     setup.set(&at("allow_private_addresses"), true).set(&at("timeout"), "10m").set(&at("pause"), "10ms")
@@ -59,7 +59,7 @@ pub(super) fn posting_to(endpoint: &HttpPeer) -> Setup {
     with_webhook(setup(), "events", endpoint)
 }
 
-pub(super) fn answer(status: u16, headers: &str) -> Behaviour {
+pub(crate) fn answer(status: u16, headers: &str) -> Behaviour {
     Behaviour::Answer(response(status, headers, "about anna@example.net"))
 }
 

@@ -13,8 +13,8 @@ use time::OffsetDateTime;
 use super::{EventLog, newest_position::query_with_newest_position};
 use crate::{
     StoreError,
-    day::{Day, ids_since},
     error::{interval, unreadable},
+    outbox::envelopes,
 };
 
 /// How far one statement advances the cursor, in positions. An event's position is its sequence number.
@@ -125,27 +125,21 @@ impl EventLog {
         Ok(())
     }
 
-    /// The recipients that have waited longest at each domain. Runs two SQL statements, or one if none waits.
+    /// The recipients that have waited longest at each domain. Runs one SQL statement if none waits.
     #[boxed]
     pub async fn blocked_recipients(&self) -> Result<BlockedRecipients, StoreError> {
         let mut blocked = BlockedRecipients::default();
-        let oldest = || {
-            sqlx::query_scalar!("select message_id from blocked_recipient where copy_id is null order by 1 limit 1")
-                .fetch_optional(&self.database.slow_query_pool)
-        };
-        let Some(oldest) = self.database.slow_query_pool.with_retries("resend_blocked", oldest).await? else {
-            return Ok(blocked);
-        };
-        let (min_id, max_id) = ids_since(Day::from_id(oldest).start(), self.database.clock.now());
-        let statement = || {
-            sqlx::query_file!("events/blocked/waiting.sql", MAX_WAITING_RECIPIENTS, min_id, max_id)
-                .fetch_all(&self.database.slow_query_pool)
-        };
-        for row in self.database.slow_query_pool.with_retries("resend_blocked", statement).await? {
+        let pool = &self.database.slow_query_pool;
+        let statement = || sqlx::query_file!("events/blocked/waiting.sql", MAX_WAITING_RECIPIENTS);
+        let rows = pool.fetch_all_with_retries("resend_blocked", statement).await?;
+        let envelopes =
+            envelopes::read(pool, "resend_blocked", rows.iter().map(|row| row.message_id).collect()).await?;
+        for row in rows {
             let id = MessageId::from_uuid(row.message_id).map_err(unreadable)?;
+            let sender_domain = envelopes.get(&row.message_id).and_then(|envelope| envelope.sender.rsplit_once('@'));
             blocked.unrefused_copies.insert(row.domain.clone(), row.unrefused_copies.unsigned_abs());
             let message = blocked.messages.entry(id).or_default();
-            message.sender_domain = row.sender_domain;
+            message.sender_domain = sender_domain.map(|(_, domain)| domain.to_lowercase()).unwrap_or_default();
             message.recipients.push((RecipientIndex(row.recipient_index.unsigned_abs()), row.domain));
         }
         Ok(blocked)

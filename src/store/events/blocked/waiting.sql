@@ -2,8 +2,6 @@
 --
 -- Each row also has the number of copies sent to its domain since the last refused one. A copy counts as refused if it
 -- bounced or was deferred through the provider's fault, in which case its event has a `cause`.
---
---  $2, $3  the lowest and the highest id of their messages, so that only the partitions between them are read
 with waiting as materialized (
     select message_id, recipient_index, domain
     from blocked_recipient
@@ -31,17 +29,7 @@ unrefused as materialized (
 )
 select
     waiting.message_id as "message_id!", waiting.recipient_index as "recipient_index!", waiting.domain as "domain!",
-    coalesce(lower(split_part(sent.sender, '@', -1)), '') as "sender_domain!",
     coalesce(unrefused.copies, 0) as "unrefused_copies!"
 from waiting
 left join unrefused on unrefused.domain = waiting.domain
--- The limit makes this a lookup in one partition for each recipient.
-left join lateral (
-    select sender
-    from message
-    where message.id = waiting.message_id
-        and message.id >= $2
-        and message.id <= $3
-    limit 1
-) as sent on true
 order by waiting.message_id, waiting.recipient_index

@@ -5,7 +5,7 @@
 
 mod state;
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{cmp::Reverse, collections::BTreeMap, time::Duration};
 
 use postrider_email::{
     delivery::{DeliveryEventKind, EventCause, is_mailbox_deferral},
@@ -22,9 +22,10 @@ use super::{EventLog, newest_position::query_with_newest_position};
 use crate::{
     StoreError,
     cluster::demotions::{DemotionColumns, lock_demotions, save_demotions},
-    database::{BY_INDEX, Tx},
-    day::{Day, ids_sent_since, ids_since},
+    database::{BY_INDEX, InTurn, Tx},
+    day::{IdRange, Span, id_spans},
     error::interval,
+    outbox::tally::{self, SentDays},
 };
 use state::{read_history, read_state, write_state};
 
@@ -205,26 +206,30 @@ impl DemotionCheck {
     }
 
     async fn read_reports(&self, tx: &mut Tx, after: i64, last: i64) -> sqlx::Result<Vec<ReportedEvent>> {
-        let oldest = sqlx::query_file_scalar!(
-            "events/demotion_check/oldest_reported.sql",
+        let reported = sqlx::query_file_scalar!(
+            "events/demotion_check/reported.sql",
             self.provider,
             after,
             last,
             MAX_REPORTS as i64
         );
-        let Some(oldest) = oldest.fetch_optional(&mut *tx).await? else { return Ok(Vec::new()) };
-        let (min_id, max_id) = ids_since(Day::from_id(oldest).start(), self.events.database.clock.now());
-        let statement = sqlx::query_file!(
-            "events/demotion_check/reports.sql",
-            self.provider,
-            after,
-            last,
-            MAX_REPORTS as i64,
-            ERASED_ADDRESS,
-            min_id,
-            max_id
-        );
-        let reports = statement.fetch_all(tx).await?.into_iter().filter_map(|row| {
+        let mut spans = InTurn::new(id_spans(reported.fetch_all(&mut *tx).await?));
+        let mut rows = Vec::new();
+        while let Some(Span { range, .. }) = spans.next(tx).await? {
+            let statement = sqlx::query_file!(
+                "events/demotion_check/reports.sql",
+                self.provider,
+                after,
+                last,
+                MAX_REPORTS as i64,
+                ERASED_ADDRESS,
+                range.min(),
+                range.max()
+            );
+            rows.extend(statement.fetch_all(&mut *tx).await?);
+        }
+        rows.sort_by_key(|row| Reverse(row.position));
+        let reports = rows.into_iter().filter_map(|row| {
             Some(ReportedEvent {
                 email: email_facts(&row.sender, &row.recipient, row.accepted_at, row.sent_at),
                 kind: DeliveryEventKind::parse(&row.kind)?,
@@ -244,6 +249,44 @@ impl DemotionCheck {
         sample_until: OffsetDateTime,
         now: OffsetDateTime,
     ) -> sqlx::Result<(Vec<SentEmail>, Vec<SentEmail>)> {
+        let mut since = now - MAX_EVIDENCE_AGE;
+        let mut days = tally::sent_since(&mut *tx, since, now).await?;
+        // A trial counts however long ago it was sent.
+        let trial_ids = demotions.iter().filter_map(|demotion| Some(demotion.trial?.id));
+        let older_trials = id_spans(trial_ids.filter(|id| days.iter().all(|days| !days.range.contains(*id))));
+        days.extend(older_trials.into_iter().map(|span| SentDays { range: span.range, until: since }));
+
+        let (mut emails, mut trials) = (Vec::<SentEmail>::new(), Vec::<SentEmail>::new());
+        let mut days = InTurn::new(days);
+        while let Some(SentDays { range, until }) = days.next(tx).await? {
+            let has_trial =
+                demotions.iter().any(|demotion| demotion.trial.is_some_and(|trial| range.contains(trial.id)));
+            if until <= since && !has_trial {
+                continue;
+            }
+            let found = self.read_range(tx, demotions, since, sample_until, range).await?;
+            // Test emails are in no partition, so each range returns them.
+            for (all, found) in [(&mut emails, found.0), (&mut trials, found.1)] {
+                let known = Vec::from_iter(all.iter().map(|email| email.id));
+                all.extend(found.into_iter().filter(|email| !known.contains(&email.id)));
+                all.sort_by_key(|sent| Reverse(sent.email.sent_at));
+            }
+            emails.truncate(MAX_EMAILS);
+            // Once the sample is full, only a later email can enter it.
+            since = emails.get(MAX_EMAILS - 1).map_or(since, |oldest| oldest.email.sent_at);
+        }
+        Ok((emails, trials))
+    }
+
+    /// As [`read_emails`](Self::read_emails), for the messages of one range.
+    async fn read_range(
+        &self,
+        tx: &mut Tx,
+        demotions: &[Demotion],
+        since: OffsetDateTime,
+        sample_until: OffsetDateTime,
+        range: IdRange,
+    ) -> sqlx::Result<(Vec<SentEmail>, Vec<SentEmail>)> {
         let (mut trial_ids, mut trial_domains) = (Vec::new(), Vec::new());
         for demotion in demotions {
             if let Some(trial) = demotion.trial {
@@ -251,19 +294,17 @@ impl DemotionCheck {
                 trial_domains.push(demotion.scope.recipient_domain.as_deref());
             }
         }
-        let (min_id, max_id) = ids_sent_since(now - MAX_EVIDENCE_AGE, now);
-        let min_id = trial_ids.iter().copied().fold(min_id, Ord::min);
         let statement = sqlx::query_file!(
             "events/demotion_check/emails.sql",
             self.provider,
-            now - MAX_EVIDENCE_AGE,
+            since,
             sample_until,
             MAX_EMAILS as i64,
             MAX_SCANNED_MESSAGES,
             &trial_ids,
             &trial_domains as _,
-            min_id,
-            max_id
+            range.min(),
+            range.max()
         );
         let (mut emails, mut trials) = (Vec::new(), Vec::new());
         for row in statement.fetch_all(tx).await?.into_iter().filter(|row| row.recipient != ERASED_ADDRESS) {
@@ -281,7 +322,6 @@ impl DemotionCheck {
                 delivered_at: row.delivered_at,
             });
         }
-        emails.truncate(MAX_EMAILS);
         Ok((emails, trials))
     }
 

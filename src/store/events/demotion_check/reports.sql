@@ -24,6 +24,7 @@ with newest as materialized (
     limit $4
 )
 select
+    newest.position as "position!",
     newest.kind::text as "kind!",
     newest.cause as "cause?",
     least(newest.occurred_at, newest.received_at) as "occurred_at!",

@@ -7,7 +7,11 @@ use postrider_email::delivery::{History, RecipientResult, Status, recipient_resu
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::{ClientEvent, EventBody, EventLog, StoreError, day::id_range, outbox::EntryRow};
+use crate::{
+    ClientEvent, EventBody, EventLog, StoreError,
+    day::{Span, spans},
+    outbox::EntryRow,
+};
 
 /// One attempt in the history of a status event's message.
 struct AttemptRow {
@@ -29,18 +33,25 @@ struct AttemptRow {
 }
 
 impl EventLog {
-    /// Fills in the recipients of the status events among `events`. Runs one SQL statement if there are any.
+    /// Fills in the recipients of the status events among `events`. Runs one SQL statement for those of a month.
     pub(crate) async fn add_recipients(&self, events: &mut [ClientEvent]) -> Result<(), StoreError> {
         let status_events = events.iter().filter(|stored| matches!(stored.event, EventBody::Status(_)));
-        let (ids, ordinals): (Vec<Uuid>, Vec<i64>) =
-            status_events.map(|event| (event.id.message_id, event.id.fingerprint)).unzip();
-        if ids.is_empty() {
-            return Ok(());
+        let ended = Vec::from_iter(status_events.map(|event| (event.id.message_id, event.id.fingerprint)));
+        let mut rows = Vec::new();
+        for Span { items, range } in spans(ended, |(id, _)| *id) {
+            let (ids, ordinals): (Vec<Uuid>, Vec<i64>) = items.into_iter().unzip();
+            let statement = || {
+                sqlx::query_file_as!(
+                    AttemptRow,
+                    "events/status/histories.sql",
+                    &ids,
+                    &ordinals,
+                    range.min(),
+                    range.max()
+                )
+            };
+            rows.extend(self.database.general_pool.fetch_all_with_retries("event_recipients", statement).await?);
         }
-        let (min_id, max_id) = id_range(&ids);
-        let statement =
-            || sqlx::query_file_as!(AttemptRow, "events/status/histories.sql", &ids, &ordinals, min_id, max_id);
-        let rows = self.database.general_pool.fetch_all_with_retries("event_recipients", statement).await?;
         let histories: HashMap<i64, &[AttemptRow]> =
             rows.chunk_by(|one, next| one.ordinal == next.ordinal).map(|rows| (rows[0].ordinal, rows)).collect();
         for ClientEvent { id, event, .. } in events {

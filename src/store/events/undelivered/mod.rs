@@ -23,7 +23,8 @@ use super::EventLog;
 use crate::{
     StoreError,
     database::BY_INDEX,
-    day::{id_range, ids_sent_since},
+    day::IdRange,
+    outbox::{envelopes, tally},
 };
 
 /// How many events a run reads, and how many sent messages. If there are more, it reads the newest.
@@ -56,7 +57,7 @@ impl UndeliveredReader {
         Self { events, addresses, position: since.unix_timestamp() * 1_000_000, sent_until: since }
     }
 
-    /// Runs three SQL statements at most, apart from those that end a transaction.
+    /// Runs four SQL statements at most, and one more for each month from which reminders were sent.
     #[boxed]
     pub async fn run_once(&mut self, settings: &Settings) -> Result<(), StoreError> {
         let histories = self.events.delivery_histories().await?;
@@ -75,15 +76,15 @@ impl UndeliveredReader {
     /// Applies the events since the last run, and returns the position of the newest.
     async fn read_reports(&self) -> sqlx::Result<i64> {
         let now = self.events.database.clock.now();
-        let (min_id, max_id) = ids_sent_since(now - REMEMBERED_FOR, now);
+        let recent = IdRange::sent_promptly_since(now - REMEMBERED_FOR, now);
         let database = self.events.database.general_pool.with_settings(BY_INDEX);
         let statement = sqlx::query_file!(
             "events/undelivered/reports.sql",
             self.position,
             MAX_ROWS,
             ERASED_ADDRESS,
-            min_id,
-            max_id
+            recent.min(),
+            recent.max()
         );
         let rows = statement.fetch_all(&database).await?;
 
@@ -116,20 +117,26 @@ impl UndeliveredReader {
             return Ok(());
         }
         let since = self.sent_until.max(until - REMEMBERED_FOR);
-        let (min_id, max_id) = ids_sent_since(since, self.events.database.clock.now());
+        let now = self.events.database.clock.now();
+        let recent = IdRange::sent_promptly_since(since, now);
         let database = self.events.database.general_pool.with_settings(BY_INDEX);
-        let statement = sqlx::query_file!(
-            "events/undelivered/silent.sql",
-            &watched,
-            since,
-            until,
-            MAX_ROWS,
-            MAX_SILENT,
-            ERASED_ADDRESS,
-            min_id,
-            max_id
-        );
-        let rows = statement.fetch_all(&database).await?;
+        let mut rows = Vec::new();
+        for days in tally::sent_since(&database, since, now).await? {
+            let statement = sqlx::query_file!(
+                "events/undelivered/silent.sql",
+                &watched,
+                since,
+                until,
+                MAX_ROWS,
+                MAX_SILENT,
+                ERASED_ADDRESS,
+                days.range.min(),
+                days.range.max(),
+                recent.min(),
+                recent.max()
+            );
+            rows.extend(statement.fetch_all(&database).await?);
+        }
 
         for row in rows {
             let Some(provider) = settings.providers.get(&row.provider) else { continue };
@@ -147,38 +154,13 @@ impl UndeliveredReader {
 }
 
 impl EventLog {
-    /// Removes the entries that are old, or whose messages were erased. Runs one SQL statement if any is left.
+    /// Removes the entries that are old, or whose messages were erased. Runs SQL statements only if any is left.
     #[boxed]
     pub async fn clean_up_undelivered(&self, addresses: &UndeliveredAddresses) -> Result<(), StoreError> {
         addresses.trim(self.database.clock.now());
-        let ids = addresses.message_ids();
-        if ids.is_empty() {
-            return Ok(());
-        }
-        let (min_id, max_id) = id_range(&ids);
-        let statement = || {
-            sqlx::query_scalar!(
-                r#"
-                select wanted.id as "id!"
-                from unnest($1::uuid[]) as wanted (id)
-                left join lateral (
-                    select recipients
-                    from message
-                    where message.id = wanted.id
-                        and message.id >= $2
-                        and message.id <= $3
-                    limit 1
-                ) as stored on true
-                where coalesce($4 = any (stored.recipients), true)
-                "#,
-                &ids,
-                min_id,
-                max_id,
-                ERASED_ADDRESS
-            )
-            .fetch_all(&self.database.slow_query_pool)
-        };
-        let erased = self.database.slow_query_pool.with_retries("undelivered", statement).await?;
+        let mut erased = addresses.message_ids();
+        let stored = envelopes::read(&self.database.slow_query_pool, "undelivered", erased.clone()).await?;
+        erased.retain(|id| stored.get(id).is_none_or(|one| one.recipients.iter().any(|to| to == ERASED_ADDRESS)));
         addresses.remove_messages(&erased.into_iter().collect());
         Ok(())
     }

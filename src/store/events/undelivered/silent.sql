@@ -7,6 +7,7 @@
 --  $5      how many of their recipients may lack an event
 --  $6      the replacement for an erased address
 --  $7, $8  the lowest and the highest id, so that only the partitions between them are read
+--  $9, $10 the same for the later messages
 --
 -- The lateral joins force an index lookup per row, even if the planner estimates that a table is small.
 with silent as materialized (
@@ -56,8 +57,8 @@ where silent.recipient <> $6
             from message
             where hashtext(lower(message.recipients[1])) = hashtext(lower(silent.recipient))
                 and message.id > silent.message_id
-                and message.id >= $7
-                and message.id <= $8
+                and message.id >= $9
+                and message.id <= $10
             order by id
             limit 5
         ) as later
@@ -67,6 +68,8 @@ where silent.recipient <> $6
             where delivery_event.message_id = later.id
                 and delivery_event.provider = silent.provider
                 and delivery_event.kind = 'DELIVERED'
+                -- A message with a higher id may have been delivered long before a reminder was sent.
+                and (silent.message_id >= $9 or delivery_event.received_at > silent.finished_at)
                 and lower(delivery_event.recipient) = lower(silent.recipient)
             limit 1
         ) as delivered

@@ -1,16 +1,15 @@
 -- Reads the next batch of messages whose report timeout has passed. A message is added to `unreported` if the provider
--- accepted a recipient that has no delivery event. Returns whether there may be more to read.
+-- accepted a recipient that has no delivery event. Returns where the batch ends, if there may be more to read.
 --
 --  $1      the provider
---  $2      the provider's cursor over sent messages (`sent_until`)
---  $3      the timeout
+--  $2, $3  the period in which they were sent; the start is exclusive
 --  $4      the size of a batch; messages that finished at the same time as the last one are included too
 --  $5, $6  the lowest and the highest id, so that only the partitions between them are read
 with last_of_batch as materialized (
     select finished_at
     from event
     where finished_at > $2
-        and finished_at <= now() - $3::interval
+        and finished_at <= $3
         and message_id >= $5
         and message_id <= $6
     order by finished_at
@@ -18,7 +17,7 @@ with last_of_batch as materialized (
     limit 1
 ),
 batch as materialized (
-    select coalesce((select finished_at from last_of_batch), greatest($2, now() - $3::interval)) as ends_at
+    select coalesce((select finished_at from last_of_batch), $3) as ends_at
 ),
 added as (
     insert into unreported (message_id, sent_at, provider)
@@ -35,8 +34,6 @@ added as (
     returning message_id
 )
 update report_check
-set
-    sent_until = (select ends_at from batch),
-    messages = messages + (select count(*) from added)
+set messages = messages + (select count(*) from added)
 where provider = $1
-returning exists (select from last_of_batch) as "has_more!"
+returning (select finished_at from last_of_batch) as "ends_at?"

@@ -8,9 +8,16 @@ use std::time::Duration;
 
 use postrider_monitoring::telemetry::UnreportedMessages;
 use postrider_primitives::boxed;
+use time::OffsetDateTime;
 
 use super::EventLog;
-use crate::{StoreError, database::BY_INDEX, day::ids_sent_since, error::interval};
+use crate::{
+    StoreError,
+    database::{BY_INDEX, Tx},
+    day::IdRange,
+    error::interval,
+    outbox::tally,
+};
 
 /// How long a message still counts as unreported after `ReportCheck::timeout` has passed.
 const COUNTED_FOR: Duration = Duration::from_secs(24 * 60 * 60);
@@ -31,6 +38,23 @@ pub struct ReportCheck {
     pub batch: u32,
 }
 
+/// The state of a provider's check after a batch of delivery events.
+struct Progress {
+    has_more: bool,
+    /// The cursor over sent messages.
+    sent_until: OffsetDateTime,
+    /// The database's time.
+    now: OffsetDateTime,
+}
+
+/// The row of a provider's check.
+struct CheckRow {
+    sent_until: OffsetDateTime,
+    event_position: i64,
+    messages: i64,
+    now: OffsetDateTime,
+}
+
 impl ReportCheck {
     /// Updates the counts and returns them, ordered by provider. Messages that were sent before the first run for their
     /// provider are not counted.
@@ -39,7 +63,11 @@ impl ReportCheck {
         let database = &self.events.database.slow_query_pool;
         database.with_retries("unreported", || self.remove_abandoned()).await?;
         for provider in &self.providers {
-            while database.with_retries("unreported", || self.advance(provider)).await? {}
+            let mut check = database.with_retries("unreported", || self.remove_reported(provider)).await?;
+            while check.has_more {
+                check = database.with_retries("unreported", || self.remove_reported(provider)).await?;
+            }
+            self.add_unreported(provider, check.sent_until, check.now - self.timeout).await?;
         }
         database.with_retries("unreported", || self.counts()).await
     }
@@ -61,48 +89,91 @@ impl ReportCheck {
         statement.execute(&self.events.database.slow_query_pool).await.map(drop)
     }
 
-    /// Moves both cursors by a batch, in one transaction. Returns whether there may be more to read.
-    async fn advance(&self, provider: &str) -> sqlx::Result<bool> {
+    /// Begins a transaction that has the provider's check to itself. So `add.sql` sees every event that the cursor over
+    /// delivery events has passed, and does not add the message of such an event.
+    async fn lock(&self, provider: &str) -> sqlx::Result<(Tx, CheckRow)> {
         let mut tx = self.events.database.slow_query_pool.begin(BY_INDEX).await?;
-        let lock = sqlx::query!(
+        let lock = sqlx::query_as!(
+            CheckRow,
             r#"
             insert into report_check (provider)
             values ($1)
             on conflict (provider) do update set checked_at = now()
-            returning sent_until, event_position, messages
+            returning sent_until, event_position, messages, now() as "now!"
             "#,
             provider
         );
         let check = lock.fetch_one(&mut tx).await?;
-        let (timeout, batch) = (interval(self.timeout), i64::from(self.batch));
-        let now = self.events.database.clock.now();
-        let (min_id, max_id) = ids_sent_since(now - self.timeout - COUNTED_FOR, now);
-        // `remove.sql` must run before `add.sql`. Then `add.sql` sees every event that the cursor over delivery events
-        // has passed, and does not add the message of such an event.
+        Ok((tx, check))
+    }
+
+    /// Moves the cursor over delivery events by a batch. A message that had waited for over a day is outside the range
+    /// that this reads, so its first event removes it.
+    async fn remove_reported(&self, provider: &str) -> sqlx::Result<Progress> {
+        let (mut tx, check) = self.lock(provider).await?;
+        let recent = IdRange::sent_promptly_since(check.now - self.timeout - COUNTED_FOR, check.now);
         let remove = sqlx::query_file_scalar!(
             "events/unreported/remove.sql",
             provider,
             check.event_position,
             check.messages,
             interval(self.timeout + COUNTED_FOR),
-            batch,
-            min_id,
-            max_id
+            i64::from(self.batch),
+            recent.min(),
+            recent.max()
         );
-        let more_to_remove = remove.fetch_one(&mut tx).await?;
-        let (min_id, max_id) = ids_sent_since(check.sent_until, now);
+        let has_more = remove.fetch_one(&mut tx).await?;
+        tx.commit().await?;
+        Ok(Progress { has_more, sent_until: check.sent_until, now: check.now })
+    }
+
+    /// Moves the cursor over sent messages from `since` to `until`. If that is interrupted, the next run reads the same
+    /// messages again, which adds none twice.
+    async fn add_unreported(
+        &self,
+        provider: &str,
+        since: OffsetDateTime,
+        until: OffsetDateTime,
+    ) -> Result<(), StoreError> {
+        let pool = self.events.database.slow_query_pool.with_settings(BY_INDEX);
+        let now = self.events.database.clock.now();
+        for days in pool.with_retries("unreported", || tally::sent_since(&pool, since, now)).await? {
+            let mut from = Some(since);
+            while let Some(since) = from {
+                from = pool.with_retries("unreported", || self.add_batch(provider, since, until, days.range)).await?;
+            }
+        }
+        let statement = || {
+            sqlx::query!(
+                "update report_check set sent_until = $2 where provider = $1 and sent_until < $2",
+                provider,
+                until
+            )
+        };
+        pool.execute_with_retries("unreported", statement).await.map(drop)
+    }
+
+    /// Returns where the next batch begins, if there may be one.
+    async fn add_batch(
+        &self,
+        provider: &str,
+        since: OffsetDateTime,
+        until: OffsetDateTime,
+        range: IdRange,
+    ) -> sqlx::Result<Option<OffsetDateTime>> {
+        let (mut tx, _) = self.lock(provider).await?;
         let add = sqlx::query_file_scalar!(
             "events/unreported/add.sql",
             provider,
-            check.sent_until,
-            timeout,
-            batch,
-            min_id,
-            max_id
+            since,
+            until,
+            i64::from(self.batch),
+            range.min(),
+            range.max()
         );
-        let more_to_add = add.fetch_one(&mut tx).await?;
+        let next = add.fetch_one(&mut tx).await?;
         tx.commit().await?;
-        Ok(more_to_remove || more_to_add)
+        Ok(next)
     }
 
     async fn counts(&self) -> sqlx::Result<Vec<UnreportedMessages>> {

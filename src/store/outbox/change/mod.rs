@@ -24,8 +24,8 @@ use self::records::{ChangeRecord, RowRecord, stored_wait_reason};
 use super::manage::history::condensed_entries;
 use crate::{
     ContentFault, LaneId, Outbox, StoreError, Wait,
-    database::{BY_INDEX, Database, Tx},
-    day::{by_span, id_range},
+    database::{BY_INDEX, Database, InTurn, Tx},
+    day::{IdRange, Span, id_spans, spans},
     events::read_reports,
 };
 
@@ -243,17 +243,23 @@ fn lock_key(id: Uuid) -> i64 {
     random.cast_signed()
 }
 
-/// Reads those of these distinct messages that exist, in the order of their IDs. Runs up to three SQL statements.
+/// Reads those of these distinct messages that exist, in the order of their IDs. Runs up to three SQL statements for
+/// those of a month.
 pub(crate) async fn read(tx: &mut Tx, ids: &[Uuid], extent: Extent) -> sqlx::Result<Vec<Change>> {
-    if ids.is_empty() {
-        return Ok(Vec::new());
+    let mut changes = Vec::new();
+    let mut spans = InTurn::new(id_spans(ids.iter().copied()));
+    while let Some(span) = spans.next(tx).await? {
+        changes.extend(read_span(tx, &span, extent).await?);
     }
-    let (min_id, max_id) = id_range(ids);
-    let mut rows = sqlx::query_file!("outbox/change/read.sql", ids, min_id, max_id, extent != Extent::Row)
+    changes.sort_unstable_by_key(|change| change.id);
+    Ok(changes)
+}
+
+async fn read_span(tx: &mut Tx, Span { items: ids, range }: &Span<Uuid>, extent: Extent) -> sqlx::Result<Vec<Change>> {
+    let rows = sqlx::query_file!("outbox/change/read.sql", ids, range.min(), range.max(), extent != Extent::Row)
         .fetch_all(&mut *tx)
         .await?;
     let all_since = if let Extent::AllSince(time) = extent { Some(time) } else { None };
-    rows.sort_unstable_by_key(|row| row.id);
     let with_entries = Vec::from_iter(rows.iter().filter(|row| row.has_entries).map(|row| row.id));
     let with_reports = Vec::from_iter(rows.iter().filter(|row| row.has_reports).map(|row| row.id));
     let mut entries = condensed_entries(tx, &with_entries, all_since).await?;
@@ -305,16 +311,29 @@ pub(crate) async fn read(tx: &mut Tx, ids: &[Uuid], extent: Extent) -> sqlx::Res
 }
 
 /// Writes the messages that events have changed, and returns those that nobody else has changed since they were read.
-/// Runs at most one SQL statement.
-pub(crate) async fn write(database: impl PgExecutor<'_>, changes: &[Change]) -> sqlx::Result<HashSet<Uuid>> {
-    let changed = changes.iter().filter(|change| change.has_changed());
-    let (ids, records): (Vec<_>, Vec<_>) = changed.map(|change| (change.id, Json(ChangeRecord::new(change)))).unzip();
-    if ids.is_empty() {
-        return Ok(HashSet::new());
+/// Runs at most one SQL statement for those of a month.
+pub(crate) async fn write(tx: &mut Tx, changes: &[Change]) -> sqlx::Result<HashSet<Uuid>> {
+    let mut written = HashSet::new();
+    for span in changed(changes) {
+        written.extend(write_span(&mut *tx, &span).await?);
     }
-    let (min_id, max_id) = id_range(&ids);
-    let written = sqlx::query_file_scalar!("outbox/change/write.sql", &records as _, min_id, max_id);
-    written.fetch_all(database).await.map(HashSet::from_iter)
+    Ok(written)
+}
+
+/// The messages that events have changed.
+pub(crate) fn changed(changes: &[Change]) -> Vec<Span<&Change>> {
+    spans(changes.iter().filter(|change| change.has_changed()), |change| change.id)
+}
+
+/// As [`write`](write()), in one SQL statement.
+pub(crate) async fn write_span(database: impl PgExecutor<'_>, span: &Span<&Change>) -> sqlx::Result<Vec<Uuid>> {
+    let records = Vec::from_iter(span.items.iter().map(|change| Json(ChangeRecord::new(change))));
+    // The statement reads the history only of a finished message.
+    let has_finished = span.items.iter().any(|change| change.version.is_none());
+    let range = if has_finished { span.range } else { IdRange::EMPTY };
+    sqlx::query_file_scalar!("outbox/change/write.sql", &records as _, range.min(), range.max())
+        .fetch_all(database)
+        .await
 }
 
 /// Finds a message among those that [`read`] has returned.
@@ -328,8 +347,8 @@ pub(crate) fn find(changes: &[Change], id: MessageId) -> Option<&Change> {
 
 /// The IDs in their order, each once, divided among transactions.
 pub(crate) fn batches(ids: &[Uuid]) -> Vec<Vec<Uuid>> {
-    let spans = by_span(distinct(ids), |id| *id);
-    spans.iter().rev().flat_map(|span| span.chunks(MAX_LOCKED)).map(<[Uuid]>::to_vec).collect()
+    let spans = id_spans(distinct(ids));
+    spans.iter().rev().flat_map(|span| span.items.chunks(MAX_LOCKED)).map(<[Uuid]>::to_vec).collect()
 }
 
 /// The IDs in their order, each once.

@@ -29,7 +29,7 @@ use super::Outbox;
 use crate::{
     StoreError,
     content_store::{Location, PartRead, RequestErrorKind},
-    day::{Day, by_span, id_range},
+    day::{Day, Span, id_spans},
     error::{read_priority, unreadable},
     read_suppressed,
 };
@@ -159,7 +159,7 @@ impl Outbox {
         reader: Reader,
     ) -> Result<Vec<MessageRead>, StoreError> {
         let mut found = HashMap::<Uuid, ContentRow>::new();
-        for span in by_span(ids.to_vec(), |id| id.as_uuid()) {
+        for span in id_spans(ids.iter().map(|id| id.as_uuid())) {
             found.extend(self.read_content_rows(&span, bytes).await?.into_iter().map(|row| (row.id, row)));
         }
         let mut rows: Vec<Result<ParsedRow, StoreError>> = Vec::with_capacity(ids.len());
@@ -182,9 +182,7 @@ impl Outbox {
         Ok(reads)
     }
 
-    async fn read_content_rows(&self, ids: &[MessageId], bytes: usize) -> Result<Vec<ContentRow>, StoreError> {
-        let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
-        let (min_id, max_id) = id_range(&uuids);
+    async fn read_content_rows(&self, span: &Span<Uuid>, bytes: usize) -> Result<Vec<ContentRow>, StoreError> {
         let database = self.database.general_pool.for_payload_size(bytes);
         let statement = || async {
             sqlx::query_as!(
@@ -212,9 +210,9 @@ impl Outbox {
                     limit 1
                 ) as message
                 "#,
-                &uuids,
-                min_id,
-                max_id
+                &span.items,
+                span.range.min(),
+                span.range.max()
             )
             .fetch_all(&database)
             .await

@@ -4,7 +4,10 @@
 //! A reclaim locks nothing, and writes a row only if it is still the one that it has read. A lock would last for 10 s if
 //! its connection stopped answering.
 
-use std::{collections::HashMap, time::Duration};
+use std::{
+    collections::{HashMap, HashSet},
+    time::Duration,
+};
 
 use postrider_email::{
     delivery::{Event, HistoryKind, ProviderName, Reclaim},
@@ -130,8 +133,8 @@ impl Outbox {
         // A report may have waited for the outcome that is overdue. If it settles the message, the write leaves that out.
         let withheld =
             Vec::from_iter(changes.iter().filter(|change| change.has_withheld_bounce).map(|change| change.id));
-        if !withheld.is_empty() {
-            let (tx, mut locked) = change::begin(&self.database, &withheld, Mode::Write, Extent::History).await?;
+        for withheld in &change::batches(&withheld) {
+            let (tx, mut locked) = change::begin(&self.database, withheld, Mode::Write, Extent::History).await?;
             self.commit(tx, &mut locked, Mode::Write).await?;
         }
 
@@ -148,11 +151,15 @@ impl Outbox {
             }));
         }
         let read_at: Option<OffsetDateTime> = changes.first().map(|change| change.now);
-        let written = change::write(&self.database.general_pool, &changes).await.inspect_err(|error| {
-            let lanes = LaneColumns::new(&request.lanes).id;
-            let sent_at = read_at.unwrap_or_else(|| self.database.clock.now());
-            self.unconfirmed.record_if_reply_lost(error, lanes, tokens, sent_at, request.lease);
-        })?;
+        let mut written = HashSet::new();
+        for span in change::changed(&changes) {
+            let of_span = change::write_span(&self.database.general_pool, &span).await;
+            written.extend(of_span.inspect_err(|error| {
+                let lanes = LaneColumns::new(&request.lanes).id;
+                let sent_at = read_at.unwrap_or_else(|| self.database.clock.now());
+                self.unconfirmed.record_if_reply_lost(error, lanes, tokens.clone(), sent_at, request.lease);
+            })?);
+        }
         changes.retain(|change| written.contains(&change.id));
         Ok(changes)
     }

@@ -13,7 +13,7 @@ use super::{
     records::EntryRecord,
     refused_text::{TextFallback, retry_if_refused},
 };
-use crate::{Change, Extent, Lease, Mode, Outbox, SettleResult, Settlement, StoreError, outbox::change};
+use crate::{Change, Extent, Lease, Mode, Outbox, SettleResult, Settlement, StoreError, day::spans, outbox::change};
 
 impl Outbox {
     /// Stores the results of rounds, and returns a result for each, in input order.
@@ -32,10 +32,20 @@ impl Outbox {
     }
 
     async fn try_settle(&self, settlements: &[Settlement]) -> Result<Vec<SettleResult>, StoreError> {
+        let mut results = Vec::with_capacity(settlements.len());
+        for span in spans(settlements.iter().enumerate(), |(_, settlement)| settlement.lease.id.as_uuid()) {
+            let (indexes, of_month): (Vec<usize>, Vec<&Settlement>) = span.items.into_iter().unzip();
+            results.extend(indexes.into_iter().zip(self.settle_month(&of_month).await?));
+        }
+        results.sort_unstable_by_key(|(index, _)| *index);
+        Ok(results.into_iter().map(|(_, result)| result).collect())
+    }
+
+    async fn settle_month(&self, settlements: &[&Settlement]) -> Result<Vec<SettleResult>, StoreError> {
         let sent = self.settle_sent(settlements).await?;
         self.statistics.record_status_changes(sent.len());
         let is_sent = |settlement: &Settlement| sent.contains(&lease_key(settlement.lease));
-        let others = Vec::from_iter(settlements.iter().filter(|settlement| !is_sent(settlement)));
+        let others = Vec::from_iter(settlements.iter().copied().filter(|settlement| !is_sent(settlement)));
         let mut results = Vec::new();
         if !others.is_empty() {
             results = self.database.general_pool.with_retries("settle", || self.end_rounds(&others)).await?;
@@ -44,13 +54,14 @@ impl Outbox {
         }
         let mut results = results.into_iter();
         let result = |settlement| if is_sent(settlement) { Some(SettleResult::Done) } else { results.next() };
-        Ok(settlements.iter().filter_map(result).collect())
+        Ok(settlements.iter().copied().filter_map(result).collect())
     }
 
     /// Settles messages that were sent at the first try, and returns their leases. Usually these are nearly all, and
     /// the statement for them is cheap.
-    async fn settle_sent(&self, settlements: &[Settlement]) -> Result<HashSet<(Uuid, i64)>, StoreError> {
-        let mut sent: Vec<&Settlement> = settlements.iter().filter(|s| is_accepted_at_first_provider(s)).collect();
+    async fn settle_sent(&self, settlements: &[&Settlement]) -> Result<HashSet<(Uuid, i64)>, StoreError> {
+        let mut sent: Vec<&Settlement> =
+            settlements.iter().copied().filter(|s| is_accepted_at_first_provider(s)).collect();
         // The statement locks the rows in this order.
         sent.sort_unstable_by_key(|settlement| lease_key(settlement.lease));
         sent.dedup_by_key(|settlement| settlement.lease);

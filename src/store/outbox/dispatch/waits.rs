@@ -24,9 +24,8 @@ use postrider_monitoring::telemetry::{MIN_WAIT, MessageTrace};
 use postrider_primitives::boxed;
 use postrider_shared_health::{registry::QueueReason, skip_text};
 use time::OffsetDateTime;
-use uuid::Uuid;
 
-use crate::{ClaimRequest, ContentFault, LaneId, Outbox, day::id_range};
+use crate::{ClaimRequest, ContentFault, LaneId, Outbox, day::id_spans};
 
 /// How often [`Outbox::record_lane_wait`] is to be called for each lane.
 pub const LANE_WAIT_INTERVAL: Duration = Duration::from_millis(200);
@@ -112,26 +111,26 @@ impl Outbox {
     /// this takes a statement, unless there is no wait. If that fails, the spans are lost.
     #[boxed]
     pub async fn trace_unread(&self, waits: &[&Wait]) {
-        if waits.is_empty() {
-            return;
-        }
-        let ids: Vec<Uuid> = waits.iter().map(|wait| wait.id.as_uuid()).collect();
-        let (min_id, max_id) = id_range(&ids);
-        let statement = sqlx::query!(
-            r#"
+        for span in id_spans(waits.iter().map(|wait| wait.id.as_uuid())) {
+            let statement = sqlx::query!(
+                r#"
             select id, traceparent, tracestate
             from message
             where id = any ($1)
                 and id >= $2
                 and id <= $3
             "#,
-            &ids,
-            min_id,
-            max_id
-        );
-        for row in statement.fetch_all(&self.database.general_pool).await.unwrap_or_default() {
-            if let Some(wait) = waits.iter().find(|wait| wait.id.as_uuid() == row.id) {
-                self.trace_claimed(wait, &TraceContext { traceparent: row.traceparent, tracestate: row.tracestate });
+                &span.items,
+                span.range.min(),
+                span.range.max()
+            );
+            for row in statement.fetch_all(&self.database.general_pool).await.unwrap_or_default() {
+                if let Some(wait) = waits.iter().find(|wait| wait.id.as_uuid() == row.id) {
+                    self.trace_claimed(
+                        wait,
+                        &TraceContext { traceparent: row.traceparent, tracestate: row.tracestate },
+                    );
+                }
             }
         }
     }

@@ -1,10 +1,11 @@
 //! Reads facts that were recorded at a message's intake, such as its idempotency key, priority and size.
 
+use std::collections::HashMap;
+
 use postrider_email::message::{MessageId, Priority};
 use postrider_primitives::boxed;
-use uuid::Uuid;
 
-use crate::{Outbox, StoreError, day::id_range, error::read_priority, outbox::content::ContentKind};
+use crate::{Outbox, StoreError, day::id_spans, error::read_priority, outbox::content::ContentKind};
 
 /// The facts of a message's intake, which are kept even if its content is removed. No `Debug`, since the key may
 /// contain an address.
@@ -17,32 +18,33 @@ pub struct Acceptance {
 
 impl Outbox {
     /// Returns each message's content size in bytes before packing, in input order; 0 for an unknown message. Runs one
-    /// SQL statement.
+    /// SQL statement for those of a month.
     #[boxed]
     pub async fn content_sizes(&self, ids: &[MessageId]) -> Result<Vec<usize>, StoreError> {
-        let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
-        let (min_id, max_id) = id_range(&uuids);
-        let statement = || {
-            sqlx::query_scalar!(
-                r#"
-                select (
-                    select size_bytes
-                    from message
-                    where message.id = wanted.id
-                        and message.id >= $2
-                        and message.id <= $3
-                ) as "size_bytes?"
-                from unnest($1::uuid[]) with ordinality as wanted (id, index)
-                order by wanted.index
-                "#,
-                &uuids,
-                min_id,
-                max_id
-            )
-            .fetch_all(&self.database.general_pool)
-        };
-        let sizes = self.database.general_pool.with_retries("query", statement).await?;
-        Ok(sizes.into_iter().map(|size| size.and_then(|bytes| usize::try_from(bytes).ok()).unwrap_or(0)).collect())
+        let mut sizes = HashMap::new();
+        for span in id_spans(ids.iter().map(|id| id.as_uuid())) {
+            let statement = || {
+                sqlx::query!(
+                    r#"
+                    select wanted.id as "id!", stored.size_bytes as "size_bytes!"
+                    from unnest($1::uuid[]) as wanted (id)
+                    cross join lateral (
+                        select size_bytes
+                        from message
+                        where message.id = wanted.id
+                            and message.id between $2 and $3
+                        limit 1
+                    ) as stored
+                    "#,
+                    &span.items,
+                    span.range.min(),
+                    span.range.max()
+                )
+            };
+            let rows = self.database.general_pool.fetch_all_with_retries("query", statement).await?;
+            sizes.extend(rows.into_iter().map(|row| (row.id, usize::try_from(row.size_bytes).unwrap_or(0))));
+        }
+        Ok(ids.iter().map(|id| sizes.get(&id.as_uuid()).copied().unwrap_or(0)).collect())
     }
 
     /// Reads how a message was accepted; `None` if there is no such message. Runs one SQL statement.

@@ -5,13 +5,14 @@ use std::{cmp::Reverse, collections::HashMap, sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use postrider_email::{
     delivery::{OutcomeClass, ProviderName, Status},
-    message::{EmailAddress, MessageId},
+    message::MessageId,
 };
 use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use tokio::time::{Instant, timeout};
 use uuid::Uuid;
 
+use super::waiting_senders::WaitingSender;
 use crate::{
     Database, FaultKind, LaneId, Outbox, StoreError,
     day::Day,
@@ -30,10 +31,6 @@ const CACHE_FACTOR: u32 = 20;
 
 /// How long a console page waits for a fresh count before it shows the previous count.
 const COUNT_WAIT: Duration = Duration::from_secs(2);
-
-/// A [`WaitingSender`] has waited long once this many of its emails have waited for this long.
-const MIN_EMAILS_OF_SENDER: i64 = 5;
-const MIN_WAIT_OF_SENDER: Duration = Duration::from_mins(5);
 
 /// The unfinished messages at one time.
 #[derive(Debug)]
@@ -79,21 +76,6 @@ pub struct UnsentGroup {
     pub lane: LaneId,
     pub count: u64,
     pub oldest: MessageId,
-}
-
-/// A sender whose emails wait in a chain, since no round could send them. Paused and deferred emails do not count.
-#[derive(Debug)]
-pub struct WaitingSender {
-    pub chain: String,
-    /// In lowercase.
-    pub address: EmailAddress,
-    /// How many of its emails wait, among the 10,000 oldest.
-    pub emails: u64,
-    /// Whether five of its emails or more have waited for 5 minutes. `BULK` emails do not count.
-    pub has_waited_long: bool,
-    /// Whether a provider has accepted an email from the sender's domain: one of the last 1,000 before the wait, or one
-    /// of the latest 1,000. It is looked up only for a sender that has waited long.
-    pub is_domain_accepted: bool,
 }
 
 /// The message that has waited longest.
@@ -371,7 +353,11 @@ impl BacklogCache {
             restored: 0,
         };
         if rows.iter().any(|row| row.has_had_round && !row.is_deferred && !row.is_restored) {
-            backlog.waiting_senders = self.read_waiting_senders().await?;
+            backlog.waiting_senders = match self.outbox.waiting_senders().await {
+                // One damaged email must not hide the counts, which show that it is stuck.
+                Err(error) if error.database_fault() == Some(FaultKind::Damaged) => Vec::new(),
+                senders => senders?,
+            };
         }
         for row in rows {
             backlog.add(row);
@@ -379,29 +365,5 @@ impl BacklogCache {
         backlog.unsent.sort_by_key(|group| (Reverse(group.count), group.oldest));
         backlog.failed.sort_by_key(|group| Reverse(group.count));
         Ok(backlog)
-    }
-
-    async fn read_waiting_senders(&self) -> Result<Vec<WaitingSender>, StoreError> {
-        let pool = &self.outbox.database.slow_query_pool;
-        let statement = || {
-            let min_wait = interval(MIN_WAIT_OF_SENDER);
-            let longest_wait = interval(self.outbox.longest_wait.unwrap_or_default());
-            sqlx::query_file!("outbox/manage/waiting_senders.sql", min_wait, longest_wait, MIN_EMAILS_OF_SENDER)
-        };
-        let rows = match pool.fetch_all_with_retries("waiting_senders", statement).await {
-            // One damaged email must not hide the counts, which show that it is stuck.
-            Err(error) if error.database_fault() == Some(FaultKind::Damaged) => Vec::new(),
-            rows => rows?,
-        };
-        let senders = rows.into_iter().filter_map(|row| {
-            Some(WaitingSender {
-                chain: row.chain,
-                address: EmailAddress::parse(&row.address).ok()?,
-                emails: row.emails.unsigned_abs(),
-                has_waited_long: row.has_waited_long,
-                is_domain_accepted: row.is_domain_accepted,
-            })
-        });
-        Ok(senders.collect())
     }
 }

@@ -1,7 +1,7 @@
 //! Erases messages: their content and addresses are removed, and the record of each message stays. The erasure of a
 //! person removes only that person's address, and the erasure of given messages removes every address.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use postrider_email::message::{ERASED_ADDRESS, EmailAddress, MessageId, address_key};
 use postrider_primitives::boxed;
@@ -10,12 +10,9 @@ use uuid::Uuid;
 use crate::{
     Outbox, PageCursor, Phase, StoreError,
     address_pattern::AddressPattern,
-    database::{BY_INDEX, Tx, transaction},
-    day::{Day, id_range},
-    outbox::{
-        change, content,
-        partitions::{PartitionState, content_lock_key},
-    },
+    database::{BY_INDEX, InTurn, Tx, transaction},
+    day::{Day, IdRange, Span, id_spans},
+    outbox::{change, content, partitions::content_lock_key},
 };
 
 /// The maximum number of messages that one statement examines.
@@ -89,6 +86,42 @@ struct ErasureCandidates {
     linked: BTreeSet<Uuid>,
 }
 
+/// A message that shares its content with `origin`.
+struct Link {
+    origin: Uuid,
+    id: Uuid,
+}
+
+/// A message that has something left to erase.
+struct Erasable {
+    id: Uuid,
+    has_address: bool,
+    is_to_be_sent: bool,
+}
+
+async fn read_links(tx: &mut Tx, ids: &[Uuid]) -> sqlx::Result<Vec<Link>> {
+    sqlx::query_file_as!(Link, "outbox/manage/erase_linked.sql", ids).fetch_all(tx).await
+}
+
+/// `pattern` is that of the address; `None` if every address is erased.
+async fn erasable(tx: &mut Tx, ids: Vec<Uuid>, pattern: Option<&str>) -> sqlx::Result<BTreeMap<Uuid, Erasable>> {
+    let mut found = BTreeMap::new();
+    let mut spans = InTurn::new(id_spans(ids));
+    while let Some(Span { items, range }) = spans.next(tx).await? {
+        let statement = sqlx::query_file_as!(
+            Erasable,
+            "outbox/manage/erase_given.sql",
+            &items,
+            range.min(),
+            range.max(),
+            ERASED_ADDRESS,
+            pattern
+        );
+        found.extend(statement.fetch_all(&mut *tx).await?.into_iter().map(|row| (row.id, row)));
+    }
+    Ok(found)
+}
+
 impl ErasureCandidates {
     /// Fills `linked`. A copy that is still to be sent cannot be erased yet. Its relatives in `to_erase` are then skipped
     /// too, so that a later erasure finds them all.
@@ -96,12 +129,13 @@ impl ErasureCandidates {
         if self.to_erase.is_empty() {
             return Ok(());
         }
+        let links = read_links(tx, &self.to_erase).await?;
         let pattern = address.map(AddressPattern::exact);
-        let rows = sqlx::query_file!("outbox/manage/erase_linked.sql", &self.to_erase, pattern, ERASED_ADDRESS);
-        let rows = rows.fetch_all(tx).await?;
-        let waiting: BTreeSet<Uuid> = rows.iter().filter(|row| row.is_to_be_sent).map(|row| row.origin).collect();
-        self.linked =
-            rows.iter().filter(|row| !row.has_address && !waiting.contains(&row.origin)).map(|row| row.id).collect();
+        let found = erasable(tx, links.iter().map(|link| link.id).collect(), pattern.as_deref()).await?;
+        let rows = Vec::from_iter(links.iter().filter_map(|link| Some((link.origin, found.get(&link.id)?))));
+        let waiting = BTreeSet::from_iter(rows.iter().filter(|(_, row)| row.is_to_be_sent).map(|(origin, _)| *origin));
+        let linked = rows.iter().filter(|(origin, row)| !row.has_address && !waiting.contains(origin));
+        self.linked = linked.map(|(_, row)| row.id).collect();
         self.to_erase.retain(|id| !waiting.contains(id));
         self.to_be_sent += waiting.len() as u64;
         Ok(())
@@ -128,8 +162,8 @@ impl Outbox {
     ) -> Result<ErasureResult, StoreError> {
         let below = from.map_or(Uuid::max(), |cursor| cursor.below);
         let Some(day) = self.day_below(below).await? else { return Ok(ErasureResult::default()) };
-        let (min_id, next_day_id) = day.ids();
-        let below = below.min(next_day_id);
+        let month = IdRange::month_until(day);
+        let (min_id, below) = (month.min(), below.min(month.below()));
         let candidates = self
             .database
             .slow_query_pool
@@ -200,10 +234,7 @@ impl Outbox {
 
     /// Returns the newest day that has ids below `id`.
     async fn day_below(&self, id: Uuid) -> Result<Option<Day>, StoreError> {
-        let tables = self.list_partitions().await?;
-        let attached =
-            tables.iter().filter(|table| table.parent == "message" && table.state == PartitionState::Attached);
-        let day_of_messages = attached.map(|table| table.day).filter(|day| day.first_id() < id).max();
+        let day_of_messages = self.attached_days().await?.into_iter().filter(|day| day.first_id() < id).max();
         Ok(day_of_messages.max(self.events.day_of_events_below(id).await?))
     }
 
@@ -251,11 +282,9 @@ impl Outbox {
     }
 
     async fn find_candidates_among(&self, ids: &[Uuid]) -> sqlx::Result<ErasureCandidates> {
-        let (min_id, max_id) = id_range(ids);
         let mut tx = self.database.slow_query_pool.begin(BY_INDEX).await?;
-        let rows = sqlx::query_file!("outbox/manage/erase_given.sql", ids, min_id, max_id, ERASED_ADDRESS);
         let mut candidates = ErasureCandidates::default();
-        for row in rows.fetch_all(&mut tx).await? {
+        for row in erasable(&mut tx, ids.to_vec(), None).await?.into_values() {
             if row.is_to_be_sent {
                 candidates.to_be_sent += 1;
             } else {
@@ -275,21 +304,23 @@ impl Outbox {
         ids: &[Uuid],
         planned: &BTreeSet<Uuid>,
     ) -> sqlx::Result<(u64, u64)> {
-        let (min_id, max_id) = id_range(ids);
-        let mut tx = self.begin_with_content_locks([Day::from_id(min_id)]).await?;
+        let day = Day::from_id(ids[0]);
+        let range = IdRange::of_days(day, day);
+        let mut tx = self.begin_with_content_locks([day]).await?;
         // A late outcome or a copy is either committed before this, or finds the message erased.
         change::lock(&mut tx, ids).await?;
-        let linked = sqlx::query_file!("outbox/manage/erase_linked.sql", ids, &patterns.address, ERASED_ADDRESS);
-        let mut linked = linked.fetch_all(&mut tx).await?;
-        linked.retain(|row| row.id > row.origin && !planned.contains(&row.id));
-        let copied = BTreeSet::from_iter(linked.into_iter().map(|row| row.origin));
+        let mut links = read_links(&mut tx, ids).await?;
+        links.retain(|link| link.id > link.origin && !planned.contains(&link.id));
+        let unplanned = erasable(&mut tx, links.iter().map(|link| link.id).collect(), Some(&patterns.address)).await?;
+        let copied =
+            BTreeSet::from_iter(links.iter().filter(|link| unplanned.contains_key(&link.id)).map(|link| link.origin));
         let ids = Vec::from_iter(ids.iter().copied().filter(|id| !copied.contains(id)));
         sqlx::query!("select pg_advisory_xact_lock($1)", transaction::ERASE_EVENTS_LOCK).execute(&mut tx).await?;
         let row = sqlx::query_file!(
             "outbox/manage/erase.sql",
             &ids,
-            min_id,
-            max_id,
+            range.min(),
+            range.max(),
             &patterns.address,
             ERASED_ADDRESS,
             &patterns.text

@@ -1,4 +1,4 @@
--- Examines the newest messages of one day below an id. Returns those that contain an address, and how many were
+-- Examines the newest messages below an id. Returns those that contain an address, and how many were
 -- examined. The number examined is limited, however few of them match.
 --
 -- The address may be the sender, a recipient, or in Reply-To. Reply-To has no column, so it is searched for in the head
@@ -8,7 +8,7 @@
 -- MIME content and packed content (`content_version` 2 and higher) begin with the length of the head. For other
 -- content, an upper bound of that length is computed from $7 and $8.
 --
---  $1, $2  the range of ids, within one day; the end is exclusive
+--  $1, $2  the range of ids; the end is exclusive
 --  $3      the maximum number of messages to examine
 --  $4      the pattern of the address
 --  $5, $6  the `like` patterns of its end, and its pattern in the content

@@ -23,7 +23,7 @@ use uuid::Uuid;
 use crate::{
     HistoryEntry, HistoryKind, StoreError,
     database::{Runner, Tx},
-    day::id_range,
+    day::{IdRange, id_spans},
     error::unreadable,
     outbox::dispatch::history::{VerdictColumns, parse_class, parse_scope, read_provider, skips_from_json},
 };
@@ -88,8 +88,13 @@ impl EntryRow {
 }
 
 /// Takes messages, each with the ordinal of an entry. Returns that entry and the needed ones before it, newest first.
-pub(super) async fn older_entries(pool: &Runner, requests: &[(Uuid, i64)], ends: u8) -> sqlx::Result<Vec<EntryRow>> {
-    read_entries(&pool.with_settings(BY_HASH), requests, ends, None).await
+pub(super) async fn older_entries(
+    pool: &Runner,
+    requests: &[(Uuid, i64)],
+    range: IdRange,
+    ends: u8,
+) -> sqlx::Result<Vec<EntryRow>> {
+    read_entries(&pool.with_settings(BY_HASH), requests, range, ends, None).await
 }
 
 /// The needed entries of these messages, oldest first, and all attempts that began at `all_since` or later.
@@ -99,11 +104,11 @@ pub(crate) async fn condensed_entries(
     all_since: Option<OffsetDateTime>,
 ) -> sqlx::Result<HashMap<Uuid, Vec<EntryRow>>> {
     let mut entries: HashMap<Uuid, Vec<EntryRow>> = HashMap::new();
-    if !ids.is_empty() {
-        let requests = Vec::from_iter(ids.iter().map(|id| (*id, i64::MAX)));
-        for row in read_entries(tx, &requests, 0, all_since).await?.into_iter().rev() {
+    for span in id_spans(ids.iter().copied()) {
+        let requests = Vec::from_iter(span.items.iter().map(|id| (*id, i64::MAX)));
+        for row in read_entries(&mut *tx, &requests, span.range, 0, all_since).await?.into_iter().rev() {
             let index = usize::try_from(row.request_number - 1).expect("requests are counted from 1");
-            entries.entry(ids[index]).or_default().push(row);
+            entries.entry(span.items[index]).or_default().push(row);
         }
     }
     Ok(entries)
@@ -112,19 +117,19 @@ pub(crate) async fn condensed_entries(
 async fn read_entries(
     database: impl PgExecutor<'_>,
     requests: &[(Uuid, i64)],
+    range: IdRange,
     ends: u8,
     all_since: Option<OffsetDateTime>,
 ) -> sqlx::Result<Vec<EntryRow>> {
     let (ids, max_ordinals): (Vec<Uuid>, Vec<i64>) = requests.iter().copied().unzip();
-    let (min_id, max_id) = id_range(&ids);
     let ends = i64::from(ends);
     sqlx::query_file_as!(
         EntryRow,
         "outbox/manage/older_history.sql",
         &ids,
         &max_ordinals,
-        min_id,
-        max_id,
+        range.min(),
+        range.max(),
         ends,
         all_since
     )

@@ -12,6 +12,7 @@ pub(super) mod polls;
 pub(super) mod requeue;
 pub(super) mod retry;
 pub(super) mod short_histories;
+pub(super) mod waiting_senders;
 
 use std::{collections::HashMap, sync::Arc};
 
@@ -29,7 +30,7 @@ use crate::{
     ContentFault, MessageStatus, StoreError,
     cluster::HEARTBEAT_TIMEOUT,
     database::Runner,
-    day::{by_span, id_range},
+    day::{IdRange, Span, spans},
     error::{interval, read_id, read_priority, unreadable},
     events::read_reports,
     outbox::restored::RESTORED,
@@ -180,8 +181,8 @@ impl Outbox {
                 snapshot.add_entry(entry);
             }
         }
-        if !long_histories.is_empty() {
-            Box::pin(self.add_older_entries(&mut snapshots, &long_histories, ends)).await?;
+        for span in spans(long_histories, |history| history.id) {
+            Box::pin(self.add_older_entries(&mut snapshots, &span, ends)).await?;
         }
         // Both statements return the newest entry first.
         for status in snapshots.iter_mut().flatten().flat_map(|snapshot| &mut snapshot.status) {
@@ -197,13 +198,13 @@ impl Outbox {
     async fn add_older_entries(
         &self,
         snapshots: &mut [Option<StatusSnapshot>],
-        histories: &[LongHistory],
+        Span { items: histories, range }: &Span<LongHistory>,
         ends: u8,
     ) -> Result<(), StoreError> {
         let pool = &self.database.general_pool;
         let requests: Vec<(Uuid, i64)> = histories.iter().map(|history| (history.id, history.max_ordinal)).collect();
         let mut rows =
-            pool.with_retries("query", || older_entries(pool, &requests, ends)).await?.into_iter().peekable();
+            pool.with_retries("query", || older_entries(pool, &requests, *range, ends)).await?.into_iter().peekable();
         for (history, request_number) in histories.iter().zip(1..) {
             let snapshot = &mut snapshots[history.index];
             let is_own = |row: &EntryRow| row.request_number == request_number;
@@ -251,9 +252,9 @@ async fn status_rows_up_to(
 ) -> sqlx::Result<Vec<StatusRow>> {
     let numbered = Vec::from_iter((1..).zip(requests));
     let mut rows = Vec::new();
-    for span in by_span(numbered, |(_, request)| request.id.as_uuid()) {
-        let (numbers, requests): (Vec<i64>, Vec<&StatusRequest>) = span.into_iter().unzip();
-        for mut row in status_rows_of_span(pool, &requests, max_entries).await? {
+    for span in spans(numbered, |(_, request)| request.id.as_uuid()) {
+        let (numbers, requests): (Vec<i64>, Vec<&StatusRequest>) = span.items.into_iter().unzip();
+        for mut row in status_rows_of_span(pool, &requests, span.range, max_entries).await? {
             row.request_number = numbers[row.request_number.unsigned_abs() as usize - 1];
             rows.push(row);
         }
@@ -265,6 +266,7 @@ async fn status_rows_up_to(
 async fn status_rows_of_span(
     pool: &Runner,
     requests: &[&StatusRequest],
+    range: IdRange,
     max_entries: usize,
 ) -> sqlx::Result<Vec<StatusRow>> {
     let ids: Vec<Uuid> = requests.iter().map(|request| request.id.as_uuid()).collect();
@@ -272,14 +274,13 @@ async fn status_rows_of_span(
         requests.iter().map(|request| request.client.as_ref().map(ClientId::as_str)).collect();
     let known_versions: Vec<Option<&str>> =
         requests.iter().map(|request| request.known_version.as_ref().map(|version| &*version.0)).collect();
-    let (min_id, max_id) = id_range(&ids);
     sqlx::query_file_as!(
         StatusRow,
         "outbox/manage/status.sql",
         &ids,
         &clients as _,
-        min_id,
-        max_id,
+        range.min(),
+        range.max(),
         &known_versions as _,
         interval(HEARTBEAT_TIMEOUT),
         i64::try_from(max_entries + 1).unwrap_or(i64::MAX)

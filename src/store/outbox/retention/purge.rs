@@ -10,7 +10,7 @@ use uuid::Uuid;
 use crate::{
     Outbox, StoreError,
     database::BY_INDEX,
-    day::{Day, id_range},
+    day::{Day, Span, id_spans},
     error::interval,
 };
 
@@ -123,7 +123,9 @@ impl ContentPurge {
         loop {
             let finished = self.finished_after(last).await?;
             let sent: Vec<Uuid> = finished.iter().filter(|row| row.is_sent).map(|row| row.id).collect();
-            dropped += self.outbox.remove_contents(&sent).await?;
+            for span in id_spans(sent) {
+                dropped += self.outbox.remove_contents(&span).await?;
+            }
             if let Some(row) = finished.last() {
                 last = (row.finished_at, row.id);
                 self.examined_until = row.finished_at;
@@ -161,11 +163,8 @@ impl ContentPurge {
 
 impl Outbox {
     /// Removes the content of these messages in one transaction, and returns how many still had content.
-    async fn remove_contents(&self, ids: &[Uuid]) -> Result<u64, StoreError> {
-        if ids.is_empty() {
-            return Ok(0);
-        }
-        let (min_id, max_id) = id_range(ids);
+    async fn remove_contents(&self, Span { items: ids, range }: &Span<Uuid>) -> Result<u64, StoreError> {
+        let (min_id, max_id) = (range.min(), range.max());
         let days: BTreeSet<Day> = ids.iter().map(|id| Day::from_id(*id)).collect();
         let statement = || async {
             let mut tx = self.begin_with_content_locks(days.iter().copied()).await?;

@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 use crate::{
     Outbox, StoreError,
-    day::{Day, id_range},
+    day::{Day, Span, id_spans},
     error::interval,
     outbox::{change, content},
 };
@@ -41,14 +41,16 @@ impl Outbox {
             if ids.is_empty() {
                 return Ok(removed);
             }
-            removed += database.with_retries("spent", || self.remove_bodies(&ids)).await?;
+            for span in id_spans(ids) {
+                removed += database.with_retries("spent", || self.remove_bodies(&span)).await?;
+            }
         }
     }
 
     /// Removes the bodies in one transaction. Skips messages whose content was already removed by retention or by an
     /// erasure.
-    async fn remove_bodies(&self, ids: &[Uuid]) -> sqlx::Result<u64> {
-        let (min_id, max_id) = id_range(ids);
+    async fn remove_bodies(&self, Span { items: ids, range }: &Span<Uuid>) -> sqlx::Result<u64> {
+        let (min_id, max_id) = (range.min(), range.max());
         let days: BTreeSet<Day> = ids.iter().map(|id| Day::from_id(*id)).collect();
         let mut tx = self.begin_with_content_locks(days).await?;
         // An erasure takes the same locks, so it runs before the content is read or after it is written.

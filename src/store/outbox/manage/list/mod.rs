@@ -39,7 +39,7 @@ use self::{
     summaries::Criteria,
     window::{Bounds, Lookup, MAX_WINDOW_WORK},
 };
-use crate::{Outbox, StoreError, day::Day};
+use crate::{Outbox, StoreError};
 pub use postrider_email::filter::{DeliveryFilter, Filter, LastProvider};
 
 /// A [`Selector`] gets at most so many candidates at a time, since it holds their histories in memory.
@@ -83,7 +83,7 @@ impl Outbox {
         let filter_lookup = Lookup::for_filter(&query.filter);
         let has_lookup = query.search.is_some() || filter_lookup.is_some();
         let without_indexes = if has_lookup { self.days_without_indexes().await? } else { BTreeSet::new() };
-        let days = self.days_with_messages(&query.filter).await?;
+        let days = self.days_with_messages(&query.filter, has_lookup).await?;
         let from = from.unwrap_or(PageCursor::new(Phase::Exact, Uuid::max()));
         let whole_below = from.whole_below.unwrap_or(Uuid::max());
 
@@ -101,19 +101,19 @@ impl Outbox {
         for (phase, lookup) in phases {
             let criteria = Criteria { query, phase, exact: &exact, subjects, whole_below, wants_partial: true };
             let below = if phase == from.phase { below.min(from.below) } else { below };
-            // An index is that of one day.
-            let max_days = if lookup.is_some() { 1 } else { usize::MAX };
-            for group in days.iter().flat_map(|group| group.chunks(max_days)) {
-                let day = group[group.len() - 1];
-                let lookup = if without_indexes.contains(&day) { None } else { lookup };
+            for group in &days {
+                // An index is that of one day. Several sparse days are scanned faster than each is looked up.
+                let is_sparse = group.items.len() > 1;
+                let lookup = lookup.filter(|_| !is_sparse && !without_indexes.contains(&group.range.first_day()));
                 let (first, next) = match (searched_id, lookup) {
-                    // On a day without indexes, a search by message ID does not scan. It reads only that message if it
-                    // is from this day, and otherwise skips the day.
-                    (Some(id), None) if Day::from_id(*id) == day => (*id, Uuid::from_u128(id.as_u128() + 1)),
+                    // Without an index, a search by message ID does not scan. It reads only that message if it is from
+                    // these days, and otherwise skips them.
+                    (Some(id), None) if group.range.contains(*id) => (*id, Uuid::from_u128(id.as_u128() + 1)),
                     (Some(_), None) => continue,
-                    _ => (day.first_id(), group[0].plus(1).first_id()),
+                    _ => (group.range.min(), group.range.below()),
                 };
-                let in_period = Bounds { min_id: min_id.max(first), below: below.min(next), size: limit + 1 };
+                let in_period =
+                    Bounds { min_id: min_id.max(first), below: below.min(next), size: limit + 1, is_sparse };
                 let mut ranges = vec![in_period];
                 if query.filter.includes_sent_later()
                     || query.filter.includes_due
@@ -134,7 +134,7 @@ impl Outbox {
         let mut page = page.finish(None);
         if query.search.is_some()
             && page.next.is_none()
-            && let Some(oldest_day) = days.iter().flatten().last()
+            && let Some(oldest_day) = days.last().map(|group| group.range.first_day())
         {
             let start = oldest_day.start();
             page.searched_since = Some(query.filter.accepted_after.map_or(start, |after| after.max(start)));

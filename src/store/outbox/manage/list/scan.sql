@@ -7,6 +7,7 @@
 --  $5      whether to read only failed messages, which have a separate index
 --  $6      the client, if only its messages are wanted. Unfinished messages have no such index
 --  $7      the earliest `send_at`, if only scheduled messages are wanted. Unfinished messages ignore this too
+--  $8      the pattern of a recipient, if only those messages are wanted. They ignore this as well
 select
     coalesce(array_agg(id order by id desc), '{}') as "ids!",
     coalesce(array_agg(size_bytes order by id desc), '{}') as "sizes!"
@@ -19,6 +20,7 @@ from (
             and not $4::boolean
             and ($6::text is null or client collate "C" = $6)
             and ($7::timestamptz is null or send_at >= $7)
+            and ($8::text is null or exists (select from unnest(recipients) as own where own ~ $8))
         order by id desc
         limit $3
     )

@@ -1,5 +1,5 @@
 -- Like `scan.sql`, but returns only the messages whose result may be PENDING: those that are queued, those with a queued
--- copy, and those that may get an automatic copy. It reads no partition, so its range can span all days.
+-- copy, and those that may get an automatic copy. It reads no partition.
 --
 --  $1, $2  the range of ids; the end is exclusive
 --  $3      the maximum number of messages

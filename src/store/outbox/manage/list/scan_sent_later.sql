@@ -1,6 +1,6 @@
 -- Like `scan.sql`, but returns only the messages that may have been sent since a time, or have become due since then.
 --
---  $1, $2  the range of ids, within one day; the end is exclusive
+--  $1, $2  the range of ids; the end is exclusive
 --  $3      the maximum number of messages
 --  $4      the time
 --  $5      whether to return those that have finished since then, and those that are partly sent

@@ -21,8 +21,8 @@ use super::{
 use crate::{
     Outbox, StoreError,
     address_pattern::AddressPattern,
-    database::{BY_INDEX, Tx},
-    day::{Day, MAX_DAYS_PER_STATEMENT, id_range},
+    database::{BY_INDEX, InTurn, Tx},
+    day::{Day, IdRange, Span, id_spans},
     error::{read_priority, unreadable},
     outbox::dispatch::history::read_provider,
 };
@@ -177,7 +177,13 @@ impl Outbox {
                 ids.sort_unstable_by(|one, other| other.cmp(one));
             }
 
-            let mut rows = read_matching(&mut tx, criteria, &ids, wanted).await?;
+            let mut rows = Vec::new();
+            let mut spans = InTurn::new(id_spans(ids));
+            while rows.len() < wanted
+                && let Some(span) = spans.next(&mut tx).await?
+            {
+                rows.extend(read_matching(&mut tx, criteria, &span, wanted - rows.len()).await?);
+            }
             if !rows.is_empty() && message_texts.is_empty() && criteria.subjects == Subjects::Read {
                 let matched: HashSet<Uuid> = rows.iter().map(|row| row.id).collect();
                 window.truncate_to_read_limit(|id| matched.contains(id));
@@ -209,22 +215,18 @@ pub(crate) fn comparable(subject: &str) -> String {
 async fn read_matching(
     tx: &mut Tx,
     criteria: Criteria<'_>,
-    ids: &[Uuid],
+    Span { items: ids, range }: &Span<Uuid>,
     wanted: usize,
 ) -> sqlx::Result<Vec<SummaryRow>> {
-    if ids.is_empty() {
-        return Ok(Vec::new());
-    }
     let Criteria { query: ListQuery { filter, search }, phase, exact, .. } = criteria;
-    let (min_id, max_id) = id_range(ids);
     let statuses = status_names(filter);
     let results = Vec::from_iter(filter.results.iter().map(|result| result.as_str()));
     sqlx::query_file_as!(
         SummaryRow,
         "outbox/manage/list/summaries.sql",
         ids,
-        min_id,
-        max_id,
+        range.min(),
+        range.max(),
         sql_limit(wanted),
         filter.client.as_ref().map(ClientId::as_str),
         filter.correlation_id.as_deref(),
@@ -259,7 +261,7 @@ async fn read_matching(
         filter.due_after,
         filter.due_before,
         filter.priority.map(Priority::as_str),
-        Day::from_id(min_id).plus(-(MAX_DAYS_PER_STATEMENT as i64)).first_id(),
+        IdRange::month_until(Day::from_id(range.max())).min(),
         filter.includes_due
     )
     .fetch_all(tx)

@@ -188,7 +188,7 @@ examined as not materialized (
         and (
             not (skips_further_tries and exists (select from copy_link))
             or (
-                -- $38 is a month before $2. Rust leaves out the copy of an older message.
+                -- $38 is a month before $3. Rust leaves out the copy of an older message.
                 select (select true from message where message.id = first_id and message.id between $38 and $3)
                 from copies
                 where message_id = given.id

@@ -13,8 +13,8 @@ use uuid::Uuid;
 
 use crate::{
     Metadata, Outbox, StoreError,
-    database::{BY_INDEX, Tx},
-    day::id_range,
+    database::{BY_INDEX, InTurn, Tx},
+    day::{Span, id_spans},
 };
 
 /// How many bytes of each message's content the first statement reads. This includes the head if there are few
@@ -107,11 +107,20 @@ impl Outbox {
     }
 }
 
-/// Reads the texts of these messages, in any order. Runs one SQL statement, and more if a head is long.
-pub(crate) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<MessageTexts>> {
+/// Reads the texts of these messages, in any order. Runs one SQL statement for those of a month, and more if a head is
+/// long.
+pub(crate) async fn read(tx: &mut Tx, ids: Vec<Uuid>) -> sqlx::Result<Vec<MessageTexts>> {
+    let mut texts = Vec::with_capacity(ids.len());
+    let mut spans = InTurn::new(id_spans(ids));
+    while let Some(span) = spans.next(tx).await? {
+        texts.extend(read_span(tx, span).await?);
+    }
+    Ok(texts)
+}
+
+async fn read_span(tx: &mut Tx, Span { items: mut ids, range }: Span<Uuid>) -> sqlx::Result<Vec<MessageTexts>> {
     let (mut texts, mut length) = (Vec::with_capacity(ids.len()), INITIAL_PREFIX_BYTES);
     while !ids.is_empty() {
-        let (min_id, max_id) = id_range(&ids);
         let rows = sqlx::query_as!(
             TextsRow,
             r#"
@@ -138,8 +147,8 @@ pub(crate) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<Me
             ) as found
             "#,
             &ids,
-            min_id,
-            max_id,
+            range.min(),
+            range.max(),
             length,
             ERASED_ADDRESS
         )

@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::{
     Filter,
-    filter::{id_range, is_for_pending, is_for_unfinished, scheduled_since},
+    filter::{id_range, is_for_pending, is_for_unfinished, recipient_pattern, scheduled_since},
 };
 use crate::{Outbox, StoreError, address_pattern::AddressPattern, database::BY_INDEX, day::Day, error::has_code};
 
@@ -63,14 +63,16 @@ impl Lookup {
     }
 }
 
-/// The id range of the next window: from `min_id` (inclusive) to `below` (exclusive). For a lookup, it is within one
-/// day.
+/// The id range of the next window: from `min_id` (inclusive) to `below` (exclusive). It is within one
+/// [group of days](super::days::DayGroup).
 #[derive(Clone, Copy)]
 pub(super) struct Bounds {
     pub min_id: Uuid,
     pub below: Uuid,
     /// The maximum number of messages in the window.
     pub size: usize,
+    /// Whether its days have so few messages that one scan may go through all of them.
+    pub is_sparse: bool,
 }
 
 /// The messages that are examined together.
@@ -157,9 +159,7 @@ impl Outbox {
     pub(super) async fn scan(&self, filter: &Filter, bounds: Bounds) -> Result<IdWindow, StoreError> {
         let is_before_period = bounds.below <= id_range(filter).0;
         let scheduled_since = scheduled_since(filter).filter(|_| is_before_period);
-        if let Some(since) = filter.accepted_after.filter(|_| is_before_period && scheduled_since.is_none())
-            && !is_for_pending(filter)
-        {
+        if let Some(since) = filter.accepted_after.filter(|_| is_before_period && scheduled_since.is_none()) {
             return self.scan_sent_later(filter, since, bounds).await;
         }
         let only_unfinished = is_for_unfinished(filter);
@@ -177,7 +177,8 @@ impl Outbox {
                 only_unfinished,
                 only_failed,
                 filter.client.as_ref().map(ClientId::as_str),
-                scheduled_since
+                scheduled_since,
+                recipient_pattern(filter).filter(|_| bounds.is_sparse)
             )
         };
         let found = database.fetch_one_with_retries("examine", statement).await?;
@@ -186,7 +187,7 @@ impl Outbox {
 
     /// Returns the next window of messages whose result may be PENDING. Runs one transaction.
     async fn scan_pending(&self, bounds: Bounds) -> Result<IdWindow, StoreError> {
-        let Bounds { min_id, below, size } = bounds;
+        let Bounds { min_id, below, size, .. } = bounds;
         let database = self.database.slow_query_pool.with_settings(BY_INDEX);
         let statement = || sqlx::query_file!("outbox/manage/list/scan_pending.sql", min_id, below, sql_limit(size));
         let found = database.fetch_one_with_retries("examine", statement).await?;

@@ -1,4 +1,4 @@
--- Returns the oldest message among the events that `reports.sql` reads, which has the same first four parameters.
+-- Returns the messages of the events that `reports.sql` reads, which has the same first four parameters.
 select of_client.message_id
 from (select distinct client from lane) as clients
 cross join lateral (
@@ -11,5 +11,3 @@ cross join lateral (
     limit $4
 ) as of_client
 where of_client.provider = $1
-order by of_client.message_id
-limit 1
