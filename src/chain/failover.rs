@@ -488,6 +488,7 @@ impl FailoverRound {
             }
         }
         self.offer.copy_limit.copies = self.offer.copy_limit.copies.with_attempts(slice::from_ref(&attempt));
+        self.round.reply_timeout = Some(provider.settings.kind.reply_timeout());
         self.round.attempts.push(attempt);
         self.offer.attempt_log.after_attempt(&self.round.attempts);
     }

@@ -1,7 +1,7 @@
 //! The provider kinds. The *kind* is the setting that selects the type of a provider, such as `http`, `smtp` or
 //! `sendgrid`.
 
-use std::mem::discriminant;
+use std::{mem::discriminant, time::Duration};
 
 use self::Authentication::{PublicKeys, Secret, SnsTopics, StandardWebhooks};
 use super::{ApiProvider, ApiService, GraphAccount, HttpProvider, SesAccount, SmtpProvider};
@@ -59,6 +59,15 @@ impl ProviderKind {
 
     pub fn is_graph(&self) -> bool {
         matches!(self, Self::Api(ApiProvider { service: ApiService::Graph(_), .. }))
+    }
+
+    /// The longest wait for the reply to an email: an API's `timeout`, or a relay's wait after the final dot.
+    pub fn reply_timeout(&self) -> Duration {
+        match self {
+            Self::Http(http) => http.timeout,
+            Self::Smtp(smtp) => smtp.max_data_wait(),
+            Self::Api(api) => api.timeout,
+        }
     }
 
     /// Microsoft Graph allows only four concurrent requests for a mailbox.

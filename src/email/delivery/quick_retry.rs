@@ -11,11 +11,13 @@ use super::{Attempt, DeliveryState, OutcomeClass, OutcomeScope, ProviderSignal, 
 
 pub(super) const DELAY: Duration = Duration::from_secs(5);
 
-/// For this long after the start of an attempt whose reply was lost, no other provider gets the message. A retry under
-/// its key, or a delivery event, may confirm it meanwhile. With one more timeout, this stays below 90 seconds.
-const CONFIRMATION_WAIT: Duration = Duration::from_secs(45);
+/// How much longer than its provider's timeout the [`confirmation_wait`] is.
+const CONFIRMATION_MARGIN: Duration = Duration::from_secs(15);
 
-/// Replaces [`CONFIRMATION_WAIT`] while the provider answers that it is still working on the first request.
+/// The longest [`confirmation_wait`]. With one more timeout, this stays below 90 seconds.
+const MAX_CONFIRMATION_WAIT: Duration = Duration::from_secs(45);
+
+/// Replaces the [`confirmation_wait`] while the provider answers that it is still working on the first request.
 const CONFIRMATION_WAIT_WHILE_WORKING: Duration = Duration::from_secs(75);
 
 /// Lost replies at further providers are retried quickly for this long. Each retry may be one more copy.
@@ -62,7 +64,14 @@ fn after_lost_reply(
             .then(|| now + if round.has_other_provider { DELAY } else { delay_after(lost) });
     }
     let is_worth_a_copy = state.unknown_since.is_none() || (is_recent && round.has_other_provider);
-    is_worth_a_copy.then(|| (now + DELAY).max(lost.started_at + CONFIRMATION_WAIT))
+    is_worth_a_copy.then(|| (now + DELAY).max(lost.started_at + confirmation_wait(round)))
+}
+
+/// For this long after the start of an attempt whose reply was lost, no other provider gets the message. A retry under
+/// its key, or a delivery event, may confirm it meanwhile.
+fn confirmation_wait(round: &Round) -> Duration {
+    let by_timeout = round.reply_timeout.map(|timeout| timeout + CONFIRMATION_MARGIN);
+    by_timeout.map_or(MAX_CONFIRMATION_WAIT, |wait| wait.min(MAX_CONFIRMATION_WAIT))
 }
 
 fn blames_provider(attempt: &Attempt) -> bool {
@@ -81,11 +90,16 @@ fn delay_after(attempt: &Attempt) -> Duration {
 }
 
 /// Whether a provider that recognizes the retry is asked first once more, at `due_at`.
-pub(super) fn awaits_confirmation(state: &DeliveryState, lost: &Attempt, due_at: OffsetDateTime) -> bool {
+pub(super) fn awaits_confirmation(
+    state: &DeliveryState,
+    round: &Round,
+    lost: &Attempt,
+    due_at: OffsetDateTime,
+) -> bool {
     let wait = if lost.outcome.signal == ProviderSignal::Healthy {
         CONFIRMATION_WAIT_WHILE_WORKING
     } else {
-        CONFIRMATION_WAIT
+        confirmation_wait(round)
     };
     state.unknown_since.is_some_and(|since| due_at < since + wait)
 }

@@ -129,6 +129,8 @@ pub struct Round {
     pub ready_at: Option<OffsetDateTime>,
     /// Whether a provider that the round has not asked would take the message.
     pub has_other_provider: bool,
+    /// For how long the settings let the provider of the last attempt take to reply; `None` if that is not known.
+    pub reply_timeout: Option<Duration>,
     /// What blocks the message, if no provider that can send it is available.
     pub block_reason: Option<BlockReason>,
     /// Whether delivery events show that the provider has the email, although its [reply was lost](Self::lost_at).

@@ -490,8 +490,8 @@ fn provider_bound_to(round: &Round) -> Option<ProviderName> {
 fn provider_to_try_first(state: &DeliveryState, round: &Round, due_at: OffsetDateTime) -> Option<ProviderName> {
     let lost = round.attempts.iter().rfind(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown))?;
     let is_first_loss = state.unknown_provider != lost.provider;
-    let is_asked_again =
-        lost.recognizes_key_for.is_some() && (is_first_loss || quick_retry::awaits_confirmation(state, lost, due_at));
+    let is_asked_again = lost.recognizes_key_for.is_some()
+        && (is_first_loss || quick_retry::awaits_confirmation(state, round, lost, due_at));
     lost.provider.clone().filter(|_| is_asked_again)
 }
 

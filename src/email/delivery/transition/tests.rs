@@ -490,6 +490,35 @@ fn a_retry_is_quick_if_the_provider_is_at_fault_or_the_time_is_short() {
     }
 }
 
+/// A lost reply at `a`, in a call that has begun and ended at [`NOW`].
+fn lost_reply(recognizes_key_for: Option<Duration>) -> Attempt {
+    let mut lost = Attempt { started_at: NOW, recognizes_key_for, ..attempt("a", &[OutcomeUnknown]) };
+    lost.outcome.signal = ProviderSignal::Failing { retry_after: None };
+    lost
+}
+
+#[test]
+fn the_wait_for_a_confirmation_is_the_timeout_and_15_s_and_45_s_at_most() {
+    let unknown_for = |seconds| DeliveryState {
+        unknown_since: Some(NOW - Duration::from_secs(seconds)),
+        unknown_provider: Some(ProviderName::new("a")),
+        ..state()
+    };
+    let key = Some(24 * 60 * MINUTE);
+    for (timeout, state, key, expected) in [
+        (3, state(), None, "in=18s open=1 spent=true first=-"),
+        (30, state(), None, "in=45s open=1 spent=true first=-"),
+        (600, state(), None, "in=45s open=1 spent=true first=-"),
+        (3, unknown_for(12), key, "in=5s open=1 spent=true first=a"),
+        (3, unknown_for(13), key, "in=5s open=1 spent=true first=-"),
+        (30, unknown_for(13), key, "in=5s open=1 spent=true first=a"),
+    ] {
+        let reply_timeout = Some(Duration::from_secs(timeout));
+        let round = Round { reply_timeout, has_other_provider: true, ..round_of(vec![lost_reply(key)]) };
+        assert_eq!(summary(&state, &round), format!("REQUIRED_RESEND {expected}"), "{timeout} s, {state:?}");
+    }
+}
+
 #[test]
 fn by_default_the_tenth_round_ends_only_a_message_that_is_itself_at_fault() {
     use OutcomeScope::{Account, Connection, MessageAtProvider as Alone, Provider, RecipientAtProvider};
