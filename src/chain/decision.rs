@@ -41,6 +41,14 @@ const TIMEOUT_BESIDE_FAILING: Duration = Duration::from_secs(25);
 /// The same for the reply to the content of an urgent email.
 const TIMEOUT_AFTER_CONTENT: Duration = Duration::from_secs(60);
 
+/// While a backup works and is not slow, this is how long the whole call for a code may take, apart from its upload.
+/// The backup is then asked within 10 seconds.
+const TIMEOUT_FOR_CODE: Duration = Duration::from_secs(8);
+
+/// The same at a provider whose last call was slow or cut. A relay that always takes 12 seconds would otherwise send a
+/// second copy of every code on a quiet service, where each one is a probe.
+const TIMEOUT_FOR_PROBING_CODE: Duration = Duration::from_secs(15);
+
 /// After this long, an email leaves a silent last provider if another one [is worth another try](is_worth_another_try).
 /// With the delay before the next round, that is less than 30 seconds.
 pub(crate) const TIMEOUT_AT_LAST_PROVIDER: Duration = Duration::from_secs(21);
@@ -101,6 +109,10 @@ pub(crate) struct ProviderSnapshot {
     pub(crate) is_down: bool,
     /// If it is being probed and this email has just failed there, until when other emails go first.
     pub(crate) yields_until: Option<Instant>,
+    /// Whether it is known neither to be slow, nor to refuse the email's sender.
+    pub(crate) is_prompt: bool,
+    /// Whether the last email that it accepted took long, or a call was cut since.
+    pub(crate) was_last_call_slow: bool,
 }
 
 /// How far this round has got with a provider.
@@ -159,11 +171,13 @@ pub(crate) enum Answer {
 /// What an email needs, and what has happened to it in this round.
 pub(crate) struct RoundSituation<'a> {
     pub(crate) attempts: &'a [Attempt],
-    /// Whether the round has recipients left to offer. After an unknown outcome, for example, it has none.
+    /// Whether the round has recipients left to offer. After a rejection of the email, for example, it has none.
     pub(crate) may_continue: bool,
     /// Whether a late email is worse than a duplicate: it is urgent, its policy is `RESEND`, and it has lost no reply
     /// yet. Relays that all confirm late would otherwise each be cut off in turn, and send a copy every time.
     pub(crate) prefers_duplicate_to_delay: bool,
+    /// See [`Message::is_code`](postrider_email::message::Message::is_code).
+    pub(crate) is_code: bool,
     pub(crate) expires_in: Option<Duration>,
     /// The longest wait for a better provider (`events.slow_after`).
     pub(crate) slow_after: Duration,
@@ -434,14 +448,17 @@ fn ask(candidates: &[Candidate], index: usize, busy: &[usize], situation: &Round
 
 /// Whether the email may leave the provider at `index`, and another one that works would take it.
 fn may_leave_for_working(candidates: &[Candidate], index: usize, situation: &RoundSituation<'_>) -> bool {
-    let mut others = candidates.iter().enumerate().filter(|(other_index, _)| *other_index != index);
-    !candidates[index].is_preferred()
-        && others.any(|(other_index, other)| {
-            matches!(other.round.turn, Turn::Open | Turn::Busy)
-                && other.rank() == Rank::Working
-                && other.email.preference != Preference::Last
-                && answer(candidates, other_index, situation) == Answer::Yes
-        })
+    let mut others = (0..candidates.len()).filter(|other| *other != index);
+    !candidates[index].is_preferred() && others.any(|other| is_working_backup(candidates, other, situation))
+}
+
+/// Whether the provider at `index` works, and would take the email in this round.
+fn is_working_backup(candidates: &[Candidate], index: usize, situation: &RoundSituation<'_>) -> bool {
+    let candidate = &candidates[index];
+    matches!(candidate.round.turn, Turn::Open | Turn::Busy)
+        && candidate.rank() == Rank::Working
+        && candidate.email.preference != Preference::Last
+        && answer(candidates, index, situation) == Answer::Yes
 }
 
 /// Queues for all busy providers that have room; `None` if there is none, or no time.
@@ -491,6 +508,19 @@ fn failover_timeouts(candidates: &[Candidate], index: usize, situation: &RoundSi
     }
 }
 
+/// After how long the call to the provider at `index` is *cut*; `None` unless the email is a code that has lost no
+/// reply, and a backup works and is not slow. After an unknown outcome of such a call, the round goes on to the backup.
+pub(crate) fn cut_after(candidates: &[Candidate], index: usize, situation: &RoundSituation<'_>) -> Option<Duration> {
+    let is_prompt_backup = |other: usize| {
+        let provider = &candidates[other].provider;
+        other != index && provider.is_prompt && provider.has_slots && is_working_backup(candidates, other, situation)
+    };
+    let may_cut =
+        situation.is_code && situation.prefers_duplicate_to_delay && (0..candidates.len()).any(is_prompt_backup);
+    let is_probe = candidates[index].provider.was_last_call_slow;
+    may_cut.then_some(if is_probe { TIMEOUT_FOR_PROBING_CODE } else { TIMEOUT_FOR_CODE })
+}
+
 /// Whether an email that waits at a silent last provider should go back to the one at `index`: that one works again
 /// (`has_recovered`), or its failure was quick and may be over. If it keeps failing, soon neither holds, so a provider
 /// that is only slow still gets the email.
@@ -502,7 +532,7 @@ pub(crate) fn is_worth_another_try(
 ) -> bool {
     let other = &candidates[index];
     let is_email_at_fault = situation.has_lasting_failure_at(other)
-        || situation.attempts_at(other).any(|attempt| attempt.outcome.signal == ProviderSignal::Neutral);
+        || situation.uncut_attempts_at(other).any(|attempt| attempt.outcome.signal == ProviderSignal::Neutral);
     answer(candidates, index, situation) == Answer::Yes
         && other.provider.has_slots
         && !is_email_at_fault
@@ -571,6 +601,7 @@ impl RoundSituation<'_> {
             attempts: &[],
             may_continue: true,
             prefers_duplicate_to_delay: false,
+            is_code: false,
             expires_in: None,
             slow_after,
             deadline: now,
@@ -582,6 +613,11 @@ impl RoundSituation<'_> {
         self.attempts.iter().filter(|attempt| attempt.used_provider(&candidate.name))
     }
 
+    /// A cut shows no fault of the provider or of the email. So a code may go back there if its backup is silent too.
+    fn uncut_attempts_at<'a>(&'a self, candidate: &'a Candidate) -> impl DoubleEndedIterator<Item = &'a Attempt> {
+        self.attempts_at(candidate).filter(|attempt| !attempt.outcome.is_cut())
+    }
+
     /// Whether the provider has only just begun to fail, and has cost the email little time.
     fn may_be_transient(&self, candidate: &Candidate) -> bool {
         candidate.provider.failing_for < TIMEOUT_AT_LAST_PROVIDER && !self.has_waited_for(candidate)
@@ -589,14 +625,14 @@ impl RoundSituation<'_> {
 
     /// Whether the provider has used up a failover timeout of the email in this round.
     fn has_waited_for(&self, candidate: &Candidate) -> bool {
-        self.attempts_at(candidate).any(|attempt| attempt.duration >= TIMEOUT_BEFORE_CONTENT)
+        self.uncut_attempts_at(candidate).any(|attempt| attempt.duration >= TIMEOUT_BEFORE_CONTENT)
     }
 
     /// Whether the provider's last answer in this round is one that a short wait does not change. Unlike a
     /// [refusal](postrider_email::delivery::refusal), that includes a fault of our account.
     fn has_lasting_failure_at(&self, candidate: &Candidate) -> bool {
         let temporary = [OutcomeClass::Unavailable, OutcomeClass::Throttled, OutcomeClass::QuotaUsedUp];
-        let last = self.attempts_at(candidate).next_back();
+        let last = self.uncut_attempts_at(candidate).next_back();
         last.is_some_and(|attempt| !temporary.into_iter().any(|class| attempt.has_class(class)))
     }
 

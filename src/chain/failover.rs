@@ -235,7 +235,9 @@ impl FailoverRound {
             may_continue: !self.offered.is_empty(),
             prefers_duplicate_to_delay: may_resend
                 && self.offer.urgency() >= Urgency::Urgent
-                && !self.offer.earlier.has_unknown_outcome,
+                && !self.offer.earlier.has_unknown_outcome
+                && !self.round.has_class(OutcomeClass::OutcomeUnknown),
+            is_code: self.offer.message.is_code(),
             expires_in: self.offer.times.expire_at.map(|at| (at - now).try_into().unwrap_or_default()),
             slow_after: self.offer.demotion_policy.slow_after,
             deadline: self.offer.deadline,
@@ -354,8 +356,10 @@ impl FailoverRound {
 
         match first {
             Some((Ok(permits), index, failover_timeouts, _slot)) => {
+                let position = candidates[index].position;
+                let cut_after = self.cut_after(position);
                 self.record_providers_before(candidates, index);
-                self.attempt(candidates[index].position, permits, failover_timeouts).await;
+                self.attempt(position, permits, failover_timeouts, cut_after).await;
             }
             Some((Err(unavailable), index, ..)) => {
                 // If it has turned out to be failing, it keeps its turn, and the next step puts it last.
@@ -370,6 +374,19 @@ impl FailoverRound {
         }
     }
 
+    /// See [`decision::cut_after`]. This looks at the providers afresh, since another call may have been cut while the
+    /// code queued. A person who asks again is not sent back to the provider that failed them.
+    fn cut_after(&self, position: usize) -> Option<Duration> {
+        // Nearly every email leaves here, without a second look at the providers.
+        if !self.offer.message.is_code() {
+            return None;
+        }
+        let mut candidates = self.candidates();
+        candidates.retain(|candidate| self.passed_over.providers.iter().all(|(name, _)| *name != candidate.name));
+        let index = candidates.iter().position(|candidate| candidate.position == position)?;
+        decision::cut_after(&candidates, index, &self.situation())
+    }
+
     /// Waits until a provider that the round has gone past works again, and returns its position.
     async fn await_passed_provider(&self, queued_for: &ProviderName) -> usize {
         loop {
@@ -381,7 +398,13 @@ impl FailoverRound {
     }
 
     /// Calls the provider, unless a plan limit has no room or the attempt log ends the round.
-    async fn attempt(&mut self, position: usize, permits: Permits, failover_timeouts: FailoverTimeouts) {
+    async fn attempt(
+        &mut self,
+        position: usize,
+        permits: Permits,
+        failover_timeouts: FailoverTimeouts,
+        cut_after: Option<Duration>,
+    ) {
         let (provider, log) = (self.providers[position].provider.clone(), self.offer.attempt_log.clone());
         let counts = self.offer.shared_counts.clone();
         let heavier = self.chain.heavier_after(&self.providers, position, &self.passed_over);
@@ -418,10 +441,17 @@ impl FailoverRound {
         let is_last_of_several = failover_timeouts.before_content.is_none() && self.providers.len() > 1;
         let attempt = tokio::select! {
             biased;
-            attempt = provider.send(permits, request, skipped) => attempt,
+            attempt = provider.send(permits, request, skipped, cut_after) => attempt,
             never = self.watch_other_providers(position, &progress), if is_last_of_several => match never {},
         };
+        // After an unknown outcome no other provider is tried, not even for the other recipients: the row in the
+        // database can name only one provider that may have the message. A code needs none named, since it does not
+        // wait for a confirmation.
+        let awaits_confirmation = attempt.has_class(OutcomeClass::OutcomeUnknown) && cut_after.is_none();
         self.add_attempt(position, attempt);
+        if awaits_confirmation {
+            self.offered.clear();
+        }
         provider.admission.plan.refund(receipt, self.round.attempts.last(), &*counts).await;
     }
 
@@ -460,12 +490,8 @@ impl FailoverRound {
     fn add_attempt(&mut self, position: usize, mut attempt: Attempt) {
         let provider = self.providers[position].provider.clone();
         let verdicts = &attempt.outcome.verdicts;
-        // After an unknown outcome no other provider is tried, not even for the other recipients: the row in the
-        // database can name only one provider that may have the message.
-        let ends_round =
-            attempt.has_class(OutcomeClass::MessageRejected) || attempt.has_class(OutcomeClass::OutcomeUnknown);
         let open = attempt.outcome.recipients_with(|verdict| !verdict.class.is_final()).collect();
-        self.offered = if ends_round { Vec::new() } else { open };
+        self.offered = if attempt.has_class(OutcomeClass::MessageRejected) { Vec::new() } else { open };
 
         let earlier = self.attempts_at(&provider).count();
         let is_throttled = attempt.has_class(OutcomeClass::Throttled)

@@ -21,6 +21,7 @@
 //! | weight | providers share a position | each email, by its ID | a change of the settings | `order.rs` |
 //! | failed attempt | an error, a refusal or a deferral | the email | its round | `decision.rs` |
 //! | silence | no progress for 12 to 25 s, or no reply to an urgent email for 60 s | the email | its round | `decision.rs` |
+//! | cut | a code's call takes 8 s, or 15 s as a probe, or loses its reply | the code, while a backup works and is not slow | its first lost reply | `decision.rs`, `managed_provider/layers.rs` |
 //! | lost reply | an unknown outcome under `RESEND` | the email | its next attempt | `order.rs` |
 //! | unread answer | a gateway's answer needs a mapping | the email, at that gateway; others ask it last | an operator's retry; an accepted probe, or a passed check after a start or a reload | `failover.rs`, `shared_health/avoidance.rs` |
 //! | hold-back | two possible copies or more | the email, at the providers that had one | a doubling time, or a sign of recovery | `hold_back.rs` |
@@ -31,7 +32,7 @@
 //! | busy provider | our concurrency or rate limit, or a brief throttle | all emails with `when_busy = "next"` or a lowered limit; awaited ones, and at a rate limit those of a sensitive client, after 3 s | a free slot | `decision.rs`, `backup_plan.rs` |
 //! | avoidance | a failed email or check; a lost test email; emails dropped for a quota | urgent emails; all if the failure took long or may have left a copy | an accepted email, a passed check or 270 s; a delivered test email | `shared_health/avoidance.rs` |
 //! | calls that hang | they hold all slots | all emails | their end | `managed_provider/mod.rs`, `shared_health/avoidance.rs` |
-//! | slow provider | two answers over 8 s, or an announced delay | awaited emails | an ordinary acceptance, or 270 s without a call | `health/slowness.rs` |
+//! | slow provider | two answers over 8 s, a cut, or an announced delay | awaited emails | an ordinary acceptance, or 270 s without a call | `health/slowness.rs` |
 //! | circuit breaker | several failures | all emails but probes | accepted probes, or a slow success without a backup | `health/circuit_breaker.rs` |
 //! | cooldown | a Retry-After, a used-up quota, a refused account | all emails but probes | its time; an accepted probe for a refused account | `health/cooldown.rs` |
 //! | refused sender | the provider refuses a sender | emails from that address | an accepted probe or test email, which also releases them | `health/cooldown.rs` |

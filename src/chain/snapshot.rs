@@ -38,6 +38,8 @@ impl Chain {
             failing_for: if is_excluded { Duration::MAX } else { health.failing_for },
             is_down: health.is_down,
             yields_until: health.yields_until,
+            is_prompt: health.slowness.is_none() && !health.refuses_sender,
+            was_last_call_slow: health.was_last_call_slow,
         }
     }
 

@@ -81,6 +81,35 @@ fn each_example_has_its_next_step() {
     }
 }
 
+#[test]
+fn a_code_is_cut_only_for_a_backup_that_works_and_is_not_slow() {
+    for (chain, email, expected) in [
+        (["works", "works"], "code", Some(8)),
+        (["works", "busy"], "code", Some(8)),
+        (["works", "lagged"], "code", Some(8)),
+        (["lagged", "works"], "code", Some(15)),
+        (["works", "works"], "urgent", None),
+        (["works", "works"], "code with a lost reply", None),
+        (["works", "lagging"], "code", None),
+        (["works", "failing"], "code", None),
+        (["works", "failed"], "code", None),
+        (["works", "open"], "code", None),
+        (["works", "blocked waited"], "code", None),
+        (["works", "incapable"], "code", None),
+        (["works", "slotless"], "code", None),
+    ] {
+        let (now, mut attempts) = (Instant::now(), Vec::new());
+        let candidates = [0, 1].map(|index| provider(index, chain[index], now, &mut attempts));
+        let situation = RoundSituation {
+            attempts: &attempts,
+            prefers_duplicate_to_delay: email != "code with a lost reply",
+            is_code: email != "urgent",
+            ..RoundSituation::outside_round(seconds(300), now)
+        };
+        assert_eq!(cut_after(&candidates, 0, &situation), expected.map(seconds), "{chain:?} {email}");
+    }
+}
+
 fn seconds(count: u64) -> Duration {
     Duration::from_secs(count)
 }
@@ -131,6 +160,8 @@ fn provider(position: usize, words: &str, now: Instant, attempts: &mut Vec<Attem
         failing_for: Duration::ZERO,
         is_down: has("open"),
         yields_until: has("yields").then_some(now + seconds(1)),
+        is_prompt: !has("lagging"),
+        was_last_call_slow: has("lagging") || has("lagged"),
     };
     let round = Progress {
         turn: turn.unwrap_or(if outcome.is_some() { Turn::Over } else { Turn::Open }),
@@ -155,6 +186,7 @@ fn step(chain: &[&str], email: &str) -> String {
         attempts: &attempts,
         may_continue: email != "held back",
         prefers_duplicate_to_delay: false,
+        is_code: false,
         expires_in: None,
         slow_after: seconds(300),
         deadline: if email == "late" { now } else { now + seconds(900) },

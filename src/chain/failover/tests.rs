@@ -58,6 +58,25 @@ async fn the_outcome_class_decides_whether_the_next_provider_is_tried() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn only_a_code_goes_on_in_the_round_of_its_first_lost_reply() {
+    use postrider_email::message::{BlanketMark, Message, Priority};
+    let code = || Message { sensitive: true, ..message(1) };
+    let lost = || answer(OutcomeUnknown, ProviderSignal::Failing { retry_after: None });
+    for (sent, expected) in [
+        (code(), "a:OUTCOME_UNKNOWN b:OUTCOME_UNKNOWN"),
+        (Message { unknown_outcome: UnknownOutcome::Hold, ..code() }, "a:OUTCOME_UNKNOWN"),
+        (Message { blanket_mark: Some(BlanketMark::WithoutPhrases), ..code() }, "a:OUTCOME_UNKNOWN"),
+        (Message { priority: Priority::High, ..message(1) }, "a:OUTCOME_UNKNOWN"),
+    ] {
+        let test = TestChain::with_names(["a", "b", "c"]);
+        test.mock("a").will([lost()]);
+        test.mock("b").will([lost()]);
+        let round = test.send(offer_of(sent)).await;
+        assert_eq!(summary(&Round { skipped: Vec::new(), ..round }), expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_stand_in_is_an_acceptance_by_another_than_the_first_provider_in_any_round() {
     let b = Some(ProviderName::new("b"));
     let mut copy = message(1);

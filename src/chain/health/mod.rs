@@ -9,7 +9,7 @@
 //! | [`circuit_breaker`] | the results of recent calls | whether calls are refused, or only probes admitted |
 //! | [`cooldown`] | Retry-After, quotas, misconfigurations, and the slow start after them | the same |
 //! | [`Evidence`] | the last accepted and failed emails and checks | whether emails ask other providers first |
-//! | [`slowness`] | answers that take long, or announce a delay | whether awaited emails do so |
+//! | [`slowness`] | answers that take long or announce a delay, and cuts | whether awaited emails do so |
 //! | [`foreign_answers`], [`reroutes`] | what operators are warned of | nothing |
 //!
 //! [`ProviderHealth::on_call_end`] gives each result to the parts. This is all that a 503 changes:
@@ -251,6 +251,9 @@ impl ProviderHealth {
                     self.breaker.close_if_open(now.instant);
                 }
             }
+        }
+        if outcome.is_cut() {
+            self.slowness.record_cut(attempt.started_at);
         }
 
         let is_brief_throttle = self.throttle.record(&outcome, call.started_at, now.instant);

@@ -1,5 +1,5 @@
 //! Remembers that a provider accepts emails, but is *slow*: it takes long to answer, or says that it may deliver late, as
-//! Postmark does. Awaited emails then prefer a backup.
+//! Postmark does. One call for a code that was cut shows it too. Awaited emails then prefer a backup.
 //!
 //! That is no failure, so each process keeps it to itself. An email that is accepted as usual ends it.
 
@@ -13,12 +13,16 @@ use time::OffsetDateTime;
 /// A provider is slow after two answers in a row that took longer than this, not counting their uploads.
 const SLOW_ANSWER: Duration = Duration::from_secs(8);
 
+/// The symptom after a cut, which does not show whether the provider accepts emails.
+const LEFT_CODE_UNANSWERED: &str = "has not answered a code in time";
+
 /// The problem of a provider that gets no further email ends after this time.
 const MAX_AGE: Duration = Duration::from_hours(1);
 
 #[derive(Default)]
 pub(super) struct Slowness {
-    was_last_answer_slow: bool,
+    /// Whether it was slow in the last call that it accepted or that was cut, however long ago that was.
+    was_last_call_slow: bool,
     run: Option<Run>,
 }
 
@@ -42,10 +46,19 @@ impl Slowness {
         let is_slow = duration > SLOW_ANSWER;
         let announces_delay = outcome.cause == Some(HealthCause::DELAY_ANNOUNCED);
         let symptom = if announces_delay { "announces delays" } else { "answers slowly" };
-        let run = self.run.unwrap_or(Run { first_at: started_at, last_at: started_at, symptom });
-        let run = Run { last_at: run.last_at.max(started_at), symptom, ..run };
-        self.run = (announces_delay || (is_slow && self.was_last_answer_slow)).then_some(run);
-        self.was_last_answer_slow = is_slow;
+        let run = self.run_with_call(started_at, symptom);
+        self.run = (announces_delay || (is_slow && self.was_last_call_slow)).then_some(run);
+        self.was_last_call_slow = is_slow;
+    }
+
+    /// One cut is enough, since each further one could be a duplicate.
+    pub(super) fn record_cut(&mut self, started_at: OffsetDateTime) {
+        self.run = Some(self.run_with_call(started_at, LEFT_CODE_UNANSWERED));
+        self.was_last_call_slow = true;
+    }
+
+    pub(super) fn was_last_call_slow(&self) -> bool {
+        self.was_last_call_slow
     }
 
     /// What it does, if awaited emails are to avoid it. After a while without calls, one of them probes it.
@@ -55,9 +68,14 @@ impl Slowness {
 
     pub(super) fn problem(&self, name: &ProviderName, now: OffsetDateTime) -> Option<Problem> {
         let Run { first_at, symptom, .. } = self.run.filter(|run| now - run.last_at < MAX_AGE)?;
-        let detail =
-            format!("It accepts emails, but {symptom}. Codes and resets prefer a backup that is known to work.");
+        let opening = if symptom == LEFT_CODE_UNANSWERED { "It" } else { "It accepts emails, but" };
+        let detail = format!("{opening} {symptom}. Codes and resets prefer a backup that is known to work.");
         Some(Problem::slow_provider(name.as_str(), first_at, detail))
+    }
+
+    fn run_with_call(&self, started_at: OffsetDateTime, symptom: &'static str) -> Run {
+        let run = self.run.unwrap_or(Run { first_at: started_at, last_at: started_at, symptom });
+        Run { last_at: run.last_at.max(started_at), symptom, ..run }
     }
 }
 
@@ -93,6 +111,23 @@ mod tests {
         ] {
             assert_eq!(after(answers).symptom(START), expected, "{answers:?}");
         }
+    }
+
+    #[test]
+    fn one_cut_counts_until_a_usual_answer() {
+        let accepted =
+            Outcome { verdicts: Vec::new(), provider_message_id: None, signal: ProviderSignal::Healthy, cause: None };
+        let mut slowness = Slowness::default();
+        slowness.record_cut(START);
+        assert_eq!(slowness.symptom(START), Some(LEFT_CODE_UNANSWERED));
+
+        let next_day = START + Duration::from_hours(24);
+        slowness.record_call(next_day);
+        assert!(slowness.symptom(next_day).is_none() && slowness.was_last_call_slow());
+        slowness.record_acceptance(&accepted, Duration::from_secs(12), next_day);
+        assert_eq!(slowness.symptom(next_day), Some("answers slowly"));
+        slowness.record_acceptance(&accepted, Duration::from_secs(1), next_day);
+        assert!(slowness.symptom(next_day).is_none() && !slowness.was_last_call_slow());
     }
 
     #[test]

@@ -50,6 +50,7 @@ pub(crate) struct HealthView {
     pub(crate) is_sending: bool,
     /// What it does, if it is [slow](super::slowness).
     pub(crate) slowness: Option<&'static str>,
+    pub(crate) was_last_call_slow: bool,
     /// Whether the call's sender is known to be refused, even if it is being probed.
     pub(crate) refuses_sender: bool,
     /// Why checks say that its account cannot send the email.
@@ -93,6 +94,7 @@ impl ProviderHealth {
             has_fault: self.has_fault(),
             is_sending: self.is_sending(now),
             slowness: self.slowness.symptom(now.time),
+            was_last_call_slow: self.slowness.was_last_call_slow(),
             refuses_sender: sender.is_some_and(|sender| self.cooldowns.refuses(sender)),
             finding: match sender {
                 Some(sender) => self.evidence.finding_for(sender.domain, |address| sender.is(address)),

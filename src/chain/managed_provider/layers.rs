@@ -19,7 +19,8 @@
 //! as it could race tower's `ready()`, and calls only the winner, with its permits in a [`Call`].
 //!
 //! No layer may cancel a call: if a future is dropped while it sends, the outcome is unknown. That is why there is no
-//! timeout layer, and the adapters enforce the deadlines themselves.
+//! timeout layer, and the adapters enforce the deadlines themselves. To cut the call for a code, `HealthService` only
+//! gives the adapter an earlier deadline.
 
 use std::{
     collections::BTreeMap,
@@ -58,6 +59,8 @@ pub(super) struct Call {
     pub(super) request: SendRequest,
     /// The providers that were skipped since the previous attempt.
     pub(super) skipped: Vec<Skip>,
+    /// See [`cut_after`](crate::decision::cut_after).
+    pub(super) cut_after: Option<Duration>,
 }
 
 /// An adapter with its layers. It is always ready, and has no error: every failure is the outcome of an attempt.
@@ -151,12 +154,16 @@ impl<S: Service<SendRequest, Error = Infallible, Future = Reply<Outcome>>> Servi
         self.inner.poll_ready(cx)
     }
 
-    fn call(&mut self, Call { permits, request, skipped }: Call) -> Reply<Attempt> {
+    fn call(&mut self, Call { permits, mut request, skipped, cut_after }: Call) -> Reply<Attempt> {
         let Permits { mut health, mut concurrency, open_call } = permits;
         let context = self.context.clone();
         let started_at = context.clock.now();
         let start = Instant::now();
         let slow_at = start + health.slow_after();
+        let cut_at = cut_after.map(|time| start + time);
+        request.deadline = cut_at.map_or(request.deadline, |at| at.min(request.deadline));
+        // A slow call counts as a failure, and a cut must not. By default, both times are the same for a probing code.
+        let may_become_slow = cut_at.is_none_or(|at| slow_at < at);
         let progress = request.progress.clone();
         let message = request.message.clone();
         let is_large = concurrency.upload.is_some();
@@ -168,7 +175,7 @@ impl<S: Service<SendRequest, Error = Infallible, Future = Reply<Outcome>>> Servi
             let mut outcome = tokio::select! {
                 biased;
                 outcome = &mut running => outcome?,
-                () = becomes_slow(slow_at, &progress) => {
+                () = becomes_slow(slow_at, &progress), if may_become_slow => {
                     let _counted = context.slow_calls.add_one();
                     health.report_slow();
                     concurrency.report_hanging();
@@ -176,6 +183,9 @@ impl<S: Service<SendRequest, Error = Infallible, Future = Reply<Outcome>>> Servi
                 }
             };
             drop(open_call);
+            if cut_at.is_some_and(|at| progress.extend(at) <= Instant::now()) {
+                outcome = outcome.into_cut();
+            }
             // Return the slot before reporting the outcome, because the report may admit the next call.
             outcome.signal = return_slot(concurrency, outcome.signal);
             if is_large {

@@ -20,6 +20,7 @@ use std::{
         Arc,
         atomic::{AtomicU64, Ordering},
     },
+    time::Duration,
 };
 
 use postrider_config::{self as config, Reloadable};
@@ -220,9 +221,15 @@ impl ManagedProvider {
     }
 
     /// Makes one attempt. `skipped` are the providers skipped since the last attempt.
-    pub(super) async fn send(&self, permits: Permits, request: SendRequest, skipped: Vec<Skip>) -> Attempt {
+    pub(super) async fn send(
+        &self,
+        permits: Permits,
+        request: SendRequest,
+        skipped: Vec<Skip>,
+        cut_after: Option<Duration>,
+    ) -> Attempt {
         self.call_count.fetch_add(1, Ordering::Relaxed);
-        let Ok(attempt) = self.stack.clone().oneshot(Call { permits, request, skipped }).await;
+        let Ok(attempt) = self.stack.clone().oneshot(Call { permits, request, skipped, cut_after }).await;
         attempt
     }
 

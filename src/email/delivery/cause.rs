@@ -80,6 +80,8 @@ impl HealthCause {
     pub const FOREIGN_ANSWER: Self = Self::new("answers with JSON of its own");
     /// The provider has accepted an email, and says that it may deliver it late.
     pub const DELAY_ANNOUNCED: Self = Self::new("announces delays");
+    /// The call for a code was [cut](super::Outcome::into_cut).
+    pub const CUT: Self = Self::new("no answer in time for a code");
     /// A call took longer than the setting `breaker.slow_call`.
     pub const SLOW: Self = Self::new("slow answers");
     /// Calls that hang hold all of the provider's slots in one process.

@@ -412,6 +412,28 @@ impl Outcome {
         }
     }
 
+    /// Marks a failure that has come when the short time of a code was over. Such a *cut* does not count against the
+    /// provider, which might have answered a moment later. Any other outcome stays as it is.
+    pub fn into_cut(mut self) -> Self {
+        let is_unanswered =
+            |verdict: &Verdict| matches!(verdict.class, OutcomeClass::Unavailable | OutcomeClass::OutcomeUnknown);
+        let may_be_timeout =
+            matches!(self.signal, ProviderSignal::Failing { retry_after: None } | ProviderSignal::Neutral);
+        if !may_be_timeout || self.recipients_with(is_unanswered).next().is_none() {
+            return self;
+        }
+        for (_, verdict) in self.verdicts.iter_mut().filter(|(_, verdict)| is_unanswered(verdict)) {
+            let detail = format!("{}; a code does not wait longer", verdict.detail);
+            verdict.detail = one_line(&detail, Verdict::DETAIL_LIMIT);
+        }
+        Self { signal: ProviderSignal::Neutral, cause: Some(HealthCause::CUT), ..self }
+    }
+
+    /// See [`Self::into_cut`].
+    pub fn is_cut(&self) -> bool {
+        self.cause == Some(HealthCause::CUT)
+    }
+
     /// Turns deferrals into unavailability, for a provider that is at fault.
     pub fn with_deferrals_as_outage(mut self) -> Self {
         for (_, verdict) in &mut self.verdicts {
@@ -444,6 +466,27 @@ fn display_rank(class: OutcomeClass) -> u8 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_call_without_an_answer_is_cut() {
+        use OutcomeClass::{Accepted, Declined, OutcomeUnknown, Unavailable};
+        use ProviderSignal::{Failing, Healthy, Neutral};
+        for (class, signal, is_cut) in [
+            (OutcomeUnknown, Failing { retry_after: None }, true),
+            (Unavailable, Failing { retry_after: None }, true),
+            (Unavailable, Neutral, true),
+            (Unavailable, Failing { retry_after: Some(Duration::from_secs(60)) }, false),
+            (OutcomeUnknown, Healthy, false),
+            (Declined, Neutral, false),
+            (Accepted, Healthy, false),
+        ] {
+            let verdict = Verdict::new(class, OutcomeScope::Provider, "", "");
+            let outcome = Outcome::uniform(&[RecipientIndex(0)], &verdict, signal).into_cut();
+            let expected = (is_cut, if is_cut { Neutral } else { signal });
+            assert_eq!((outcome.is_cut(), outcome.signal), expected, "{class:?}, {signal:?}");
+            assert!(outcome.has_class(class));
+        }
+    }
 
     #[test]
     fn a_text_is_shown_without_its_type_and_its_code() {

@@ -40,7 +40,7 @@ fn uncapped_retry_at(state: &DeliveryState, round: &Round, now: OffsetDateTime) 
     if round.block_reason.is_some() || state.is_bound_after(round) {
         return None;
     }
-    if let Some(lost) = round.attempts.iter().find(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown)) {
+    if let Some(lost) = round.attempt_to_confirm() {
         return after_lost_reply(state, round, lost, now);
     }
     // A receiver that greylists expects the backoff. A backup that defers is set aside, and so delays nothing.

@@ -158,6 +158,12 @@ impl Round {
         self.attempts.last().filter(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown))?.provider.as_ref()
     }
 
+    /// The attempt whose lost reply has ended the round, so that the message waits for a confirmation. A code does not
+    /// wait for that of a call that was cut, or that it has gone on from.
+    pub(super) fn attempt_to_confirm(&self) -> Option<&Attempt> {
+        self.attempts.last().filter(|last| last.has_class(OutcomeClass::OutcomeUnknown) && !last.outcome.is_cut())
+    }
+
     /// Whether other processes are to try the message next. A relay may allow the IP address of one host, and not of
     /// another.
     pub fn hands_over(&self) -> bool {

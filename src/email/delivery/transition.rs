@@ -478,7 +478,7 @@ fn key_is_valid_at(state: &DeliveryState, round: &Round, due_at: OffsetDateTime)
 }
 
 /// With [`UnknownOutcome::Hold`] (the caller accepts no duplicate): the provider that may have the message, which is
-/// the only one that may be tried. An unknown outcome ends a round, so that provider has made the last attempt.
+/// the only one that may be tried. Its unknown outcome ends the round, so that provider has made the last attempt.
 fn provider_bound_to(round: &Round) -> Option<ProviderName> {
     round.attempts.last()?.provider.clone()
 }
@@ -488,7 +488,7 @@ fn provider_bound_to(round: &Round) -> Option<ProviderName> {
 /// Only a provider that recognizes the retry is asked first, and only for as long as a confirmation is awaited. It may
 /// never work for this message, although its circuit stays closed because other messages succeed.
 fn provider_to_try_first(state: &DeliveryState, round: &Round, due_at: OffsetDateTime) -> Option<ProviderName> {
-    let lost = round.attempts.iter().rfind(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown))?;
+    let lost = round.attempt_to_confirm()?;
     let is_first_loss = state.unknown_provider != lost.provider;
     let is_asked_again = lost.recognizes_key_for.is_some()
         && (is_first_loss || quick_retry::awaits_confirmation(state, round, lost, due_at));

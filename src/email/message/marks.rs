@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use super::{Message, Priority, SubjectPrivacy};
+use super::{Message, Priority, SubjectPrivacy, UnknownOutcome};
 
 /// Somebody waits for an email that expires this soon after its acceptance, as for a sign-in code. Nobody waits for a
 /// reminder that was scheduled last week, or for the last email of a mailing, however close its expiry has come.
@@ -37,6 +37,12 @@ impl Message {
     /// Whether its request or a phrase has marked this very email as sensitive.
     pub fn is_marked_itself(&self) -> bool {
         self.sensitive && self.blanket_mark.is_none()
+    }
+
+    /// Whether it is a *code*, such as a sign-in code or a reset: being late harms it, and a second copy does not. An
+    /// email with any other mark may be an invoice or part of a mailing.
+    pub fn is_code(&self) -> bool {
+        self.is_marked_itself() && self.unknown_outcome == UnknownOutcome::Resend
     }
 
     /// Its priority if the request states none. A reset must not queue behind a mailing of its own client.

@@ -520,6 +520,27 @@ fn the_wait_for_a_confirmation_is_the_timeout_and_15_s_and_45_s_at_most() {
 }
 
 #[test]
+fn a_code_awaits_no_confirmation_of_a_call_that_was_cut_or_that_it_has_gone_on_from() {
+    for key in [None, Some(24 * 60 * MINUTE)] {
+        let lost = lost_reply(key);
+        let cut = Attempt { outcome: lost.outcome.clone().into_cut(), ..lost.clone() };
+        let mut down = attempt("b", &[Unavailable]);
+        down.outcome.signal = ProviderSignal::Failing { retry_after: None };
+        let lost_at_backup = Attempt { provider: Some(ProviderName::new("b")), ..lost_reply(None) };
+        for (attempts, seconds) in [
+            (vec![cut.clone()], 15),
+            (vec![cut.clone(), down.clone()], 5),
+            (vec![lost, down], 5),
+            (vec![cut, lost_at_backup], 45),
+        ] {
+            let round = round_of(attempts);
+            let expected = format!("REQUIRED_RESEND in={seconds}s open=1 spent=true first=-");
+            assert_eq!(summary(&state(), &round), expected, "{round:?}");
+        }
+    }
+}
+
+#[test]
 fn by_default_the_tenth_round_ends_only_a_message_that_is_itself_at_fault() {
     use OutcomeScope::{Account, Connection, MessageAtProvider as Alone, Provider, RecipientAtProvider};
     let answer = |class, scope, code: &str| Verdict::new(class, scope, code, "");
