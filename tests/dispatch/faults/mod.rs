@@ -3,6 +3,7 @@
 mod accounts;
 mod bursts;
 mod classes;
+mod codes;
 mod copy_limit;
 mod deferred;
 mod failing;

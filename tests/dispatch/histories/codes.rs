@@ -16,10 +16,10 @@ use super::{
     world::{self, Run, STATEMENT},
 };
 
-const SLOW_ANSWER: Duration = Duration::from_secs(8);
+pub const SLOW_ANSWER: Duration = Duration::from_secs(8);
 
 /// A slow provider that has had no call for this long is probed.
-const PROBE_AFTER: Duration = Duration::from_secs(270);
+pub const PROBE_AFTER: Duration = Duration::from_secs(270);
 
 impl History {
     /// Codes and a mailing. The first provider has a rate limit, takes long to answer, or both. The backup works.
@@ -55,7 +55,7 @@ impl Case<'_> {
 
     /// Only its process knows that a provider is slow, so the overview may name it.
     pub fn may_avoid_slow_provider(&self) -> bool {
-        let is_slow = |provider| self.has_seen_slowness(provider, self.email.at + SECOND);
+        let is_slow = |provider| self.has_seen_slowness(provider, self.email.at + SECOND) || self.follows_cut(provider);
         self.email.priority == Priority::High && (0..self.history.providers.len()).any(is_slow)
     }
 
@@ -125,7 +125,7 @@ fn in_a_sample_of_histories_codes_are_on_time() {
     }
 }
 
-fn run_with_backup(first: Account, mut emails: Vec<Email>) -> (History, Run) {
+pub fn run_with_backup(first: Account, mut emails: Vec<Email>) -> (History, Run) {
     emails.sort_by_key(|email| email.at);
     let history = History { providers: vec![first, Account::healthy(Kind::Api)], emails };
     let run = world::run(&history, 0);

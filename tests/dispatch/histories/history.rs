@@ -129,6 +129,8 @@ pub struct Email {
     pub priority: Priority,
     pub valid_for: Option<Duration>,
     pub policy: UnknownOutcome,
+    /// Whether its request marks it as sensitive.
+    pub is_sensitive: bool,
     /// Why no provider takes it.
     pub flaw: Option<Flaw>,
     /// Why one provider may refuse it.
@@ -299,6 +301,7 @@ impl Email {
             priority: Priority::Normal,
             valid_for: None,
             policy: UnknownOutcome::Resend,
+            is_sensitive: false,
             flaw: None,
             feature: None,
             domain: Domain::Customer,
@@ -309,8 +312,17 @@ impl Email {
         }
     }
 
+    /// Its sender has not marked it as sensitive, so it is only awaited, and is not cut.
     pub fn sign_in_code(at: Duration) -> Self {
         Self { priority: Priority::High, valid_for: Some(5 * MINUTE), ..Self::ordinary(at) }
+    }
+
+    pub fn marked_code(at: Duration) -> Self {
+        Self { is_sensitive: true, ..Self::sign_in_code(at) }
+    }
+
+    pub fn is_code(&self) -> bool {
+        self.is_sensitive && self.policy == UnknownOutcome::Resend
     }
 
     /// How relays answer each recipient, apart from the domain of the first.

@@ -10,6 +10,7 @@
 mod codes;
 mod comparisons;
 mod copies;
+mod cuts;
 mod history;
 mod long_outages;
 mod outbox;

@@ -71,6 +71,7 @@ pub fn check(history: &History, run: &Run) -> Report {
             ("it leaves in time", case.leaves_in_time()),
             ("a failing provider is avoided", case.avoids_failing_provider()),
             ("a slow provider is avoided", case.avoids_slow_provider()),
+            ("a code reaches its backup in time", case.reaches_backup_in_time()),
             ("no needless duplicate", case.is_not_doubled()),
             ("its possible copies are limited", case.copies.are_limited()),
             ("a retry is recognized", case.retries_under_its_key()),
@@ -260,7 +261,7 @@ impl<'a> Case<'a> {
         self.email.policy == UnknownOutcome::Hold && self.may_be_sent()
     }
 
-    fn has_flawed_company(&self) -> bool {
+    pub fn has_flawed_company(&self) -> bool {
         self.history.emails.iter().any(|email| email.flaw.is_some())
     }
 
@@ -486,7 +487,7 @@ impl<'a> Case<'a> {
     }
 
     /// Only a lost reply under `RESEND`, or an error after which the provider has sent the email, causes a duplicate. A
-    /// slow provider causes none.
+    /// slow provider causes none, except of a code that is cut.
     fn is_not_doubled(&self) -> Finding {
         if self.calls.len() < 2 {
             return None;
@@ -495,7 +496,8 @@ impl<'a> Case<'a> {
         let copies = (0..3).map(copies_for).max()?;
         let unclear = || self.calls.iter().filter(|call| call.is_unclear);
         let may_resend = |call: &Call| self.is_resent() || call.class != OutcomeClass::OutcomeUnknown;
-        let may_double = unclear().any(|call| call.delivers && call.fault != Some(Fault::Slow) && may_resend(call));
+        let is_worth_waiting = |call: &Call| call.fault == Some(Fault::Slow) && !self.is_cut(call);
+        let may_double = unclear().any(|call| call.delivers && !is_worth_waiting(call) && may_resend(call));
         // While a backup works, each provider that gives no clear answer sends one copy at most.
         let is_turned_away =
             self.email.recipients().any(|one| matches!(one, Recipient::Deferred | Recipient::Declined));
@@ -514,8 +516,12 @@ impl<'a> Case<'a> {
         require(copies <= further + if may_double { max } else { 1 }, || format!("it was delivered {copies} times"))
     }
 
-    /// A provider that recognizes a retry is asked again before another one, unless it is down.
+    /// A provider that recognizes a retry is asked again before another one, unless it is down. A code does not wait
+    /// for that if it has a backup.
     fn retries_under_its_key(&self) -> Finding {
+        if self.email.is_code() && self.history.providers.len() > 1 {
+            return None;
+        }
         let position = self.calls.iter().position(|call| call.class == OutcomeClass::OutcomeUnknown)?;
         // After a crash, that call is the retry.
         if self.fate.interruptions.iter().any(|interruption| interruption.lease_end < self.calls[position].start) {
@@ -580,7 +586,7 @@ impl<'a> Case<'a> {
             .calls
             .iter()
             .rfind(|call| call.provider == 0 && call.end < at && (call.delivers || is_foreign(call)));
-        if last_answer.is_some_and(is_foreign) {
+        if last_answer.is_some_and(is_foreign) || self.avoids_first_after_cut() {
             return None;
         }
         if !is_due || is_demoted || is_full || is_in_burst || self.has_flawed_company() {

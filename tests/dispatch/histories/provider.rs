@@ -281,6 +281,11 @@ impl Provider for Adapter {
         let email = request.message.correlation_id.parse().unwrap();
         let mut state = self.state.lock();
         let (mut answer, mut fault) = self.answer(&request, email, &mut state);
+        // The deadline of a code can come before the acceptance.
+        if self.emails[email].is_code() && answer.0 == Class::Accepted && request.deadline < Instant::now() + answer.3 {
+            let has_greeted = !matches!(fault, Some(Fault::GreetsLate(_)));
+            answer = after(if has_greeted { LOST } else { UNAVAILABLE }, answer.3);
+        }
         let reads_email =
             matches!(answer.0, Class::Accepted | Class::OutcomeUnknown) || matches!(fault, Some(Fault::Errs { .. }));
         let own_verdict = |index: &RecipientIndex| self.recipient_verdict(&self.emails[email], *index);

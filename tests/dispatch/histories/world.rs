@@ -274,6 +274,7 @@ impl<'a> World<'a> {
             correlation_id: index.to_string(),
             priority: email.priority,
             unknown_outcome: email.policy,
+            sensitive: email.is_sensitive,
             expire_at: email.valid_for.map(|time| now + time),
             ..Message::new(ClientId::new("shop"), now, message::Email::new(mailbox(None, from), to))
         };
