@@ -157,7 +157,8 @@ memory: postgres python
 	cargo build --release --locked
 	$(PYTHON) -B tests/memory "$${CARGO_TARGET_DIR:-target}/release/postrider"
 
-# DELAY_ARGS takes other postrider programs to compare, and the options of `python3 tests/delay --help`.
+# DELAY_ARGS takes other postrider programs to compare, and the options of `python3 tests/delay --help`. For only the
+# codes at silent providers, in about 3 minutes: DELAY_ARGS="--only 'cut-*' --without Postfix --interval 5 --fault 90"
 delay: postgres python
 	cargo build --release --locked
 	$(PYTHON) -B tests/delay "$${CARGO_TARGET_DIR:-target}/release/postrider" $(DELAY_ARGS)

@@ -20,6 +20,7 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import as_completed
 from dataclasses import asdict
+from fnmatch import fnmatchcase
 from pathlib import Path
 
 from processes import Postgres, Workspace, spawn
@@ -39,7 +40,8 @@ def parse_arguments() -> argparse.Namespace:
     names = [scenario.name for scenario in SCENARIOS]
     add = parser.add_argument
     add("programs", nargs="+", type=Path, metavar="PROGRAM", help="a postrider program")
-    add("--only", action="append", choices=names, metavar="NAME", help=f"one scenario, repeatable: {' '.join(names)}")
+    only = f"a scenario, or a pattern such as 'cut-*'; repeatable: {' '.join(names)}"
+    add("--only", action="append", default=[], metavar="NAME", help=only)
     add("--without", action="append", choices=PEERS, default=[], help="leave this sender out, repeatable")
     add("--interval", type=float, default=20, metavar="SECONDS", help="between two emails (default: %(default)s)")
     add("--fault", type=float, default=240, metavar="SECONDS", help="length of a fault (default: %(default)s)")
@@ -49,6 +51,9 @@ def parse_arguments() -> argparse.Namespace:
     arguments = parser.parse_args()
     if not 0 < arguments.interval <= arguments.fault:
         parser.error("--interval must be positive, and at most as long as --fault")
+    for pattern in arguments.only:
+        if not any(fnmatchcase(name, pattern) for name in names):
+            parser.error(f"--only {pattern} matches no scenario")
     return arguments
 
 
@@ -69,7 +74,7 @@ def start_senders(
         if scenario.has_events:
             trial.providers[0].events_port = workspace.port()
         name = f"{scenario.name}-{index + 1}"
-        limits = scenario.memory_bytes, scenario.rate_per_second
+        limits = scenario.memory_bytes, scenario.rate_per_second, scenario.processes
         yield label, trial, Postrider(workspace, name, program, postgres, trial.providers, *limits)
     if "direct" in peers:
         trial = Trial(workspace, scenario)
@@ -82,7 +87,8 @@ def start_senders(
 def measure(
     workspace: Workspace, programs: dict[str, Path], peers: list[str], scenarios: list[Scenario], timing: Timing
 ) -> dict[Scenario, dict[str, Figures]]:
-    postgres = Postgres(workspace, max_connections=CONNECTIONS_PER_PROCESS * len(programs) * len(scenarios) + 10)
+    processes = len(programs) * sum(scenario.processes for scenario in scenarios)
+    postgres = Postgres(workspace, max_connections=CONNECTIONS_PER_PROCESS * processes + 10)
     print("Starting the senders.", file=sys.stderr)
     trials = [
         trial for scenario in scenarios for trial in start_senders(workspace, postgres, programs, peers, scenario)
@@ -111,7 +117,8 @@ def copy_logs(source: Path, target: Path) -> None:
 
 def main() -> None:
     arguments = parse_arguments()
-    scenarios = [scenario for scenario in SCENARIOS if not arguments.only or scenario.name in arguments.only]
+    patterns = arguments.only or ["*"]
+    scenarios = [scenario for scenario in SCENARIOS if any(fnmatchcase(scenario.name, one) for one in patterns)]
     needs_postfix = "Postfix" not in arguments.without and any(scenario.first is Relay for scenario in scenarios)
     peers = [peer for peer in PEERS if peer not in arguments.without and (peer != "Postfix" or needs_postfix)]
     if needs_postfix and not POSTFIX.exists():

@@ -43,6 +43,7 @@ class Fault(Enum):
     UNAVAILABLE_ONCE = auto()
     HANGS = auto()
     DELIVERS_AND_HANGS = auto()
+    HANGS_AND_DELIVERS_LATE = auto()
     GATEWAY_TIMEOUT = auto()
     DELIVERS_AND_GATEWAY_TIMEOUT = auto()
     QUOTA_REPLY = auto()
@@ -123,6 +124,8 @@ class Provider(ABC):
         # Where the provider posts its delivery events, if it does.
         self.events_port: int | None = None
         self.event_posts: list[Future[None]] = []
+        # The subjects of the emails that it delivers when its fault is over.
+        self.late: list[str] = []
         # A token bucket that holds the emails of one second.
         self.tokens, self.refilled_at = float(SES_RATE_PER_SECOND), 0.0
         self.listen()
@@ -137,9 +140,16 @@ class Provider(ABC):
     def set_fault(self, fault: Fault | None) -> None:
         self.fault = fault
 
+    def recover(self) -> None:
+        self.set_fault(None)
+        while self.late:
+            self.deliver(self.late.pop())
+
     def deliver(self, subject: str) -> None:
+        if self.fault is Fault.HANGS_AND_DELIVERS_LATE:
+            self.late.append(subject)
         # Postfix also sends its bounces here.
-        if subject in self.emails:
+        elif subject in self.emails:
             self.emails[subject].delivered_at.append(time.monotonic())
 
     def take_token(self) -> bool:
@@ -247,6 +257,10 @@ class SmtpSession(Session):
             size += len(line)
         else:
             return False
+        if relay.fault is Fault.HANGS_AND_DELIVERS_LATE:
+            relay.deliver(subject)
+            self.rfile.read()
+            return False
         if relay.fault is Fault.HANGS or (relay.fault is Fault.HANGS_IF_LARGE and size > LARGE_BYTES):
             self.rfile.read()
             return False
@@ -289,7 +303,7 @@ class Api(Provider):
                 self.fault = None
                 return self.unavailable
             response = self.send(request, idempotency_key)
-            return None if self.fault is Fault.DELIVERS_AND_HANGS else response
+            return None if self.fault in (Fault.DELIVERS_AND_HANGS, Fault.HANGS_AND_DELIVERS_LATE) else response
 
     @abstractmethod
     def request(self, email: Email) -> Json:

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from statistics import median
 
 from providers import Email
-from scenarios import Observation, Scenario
+from scenarios import CUTS, Observation, Scenario
 
 
 @dataclass(frozen=True)
@@ -86,13 +86,15 @@ def summarize(scenario: Scenario, seen: Observation) -> Figures:
     )
 
 
-def cell(figures: Figures) -> str:
+def cell(scenario: Scenario, figures: Figures) -> str:
     if figures.until_code:
         parts = [str(figures.until_code), f"{figures.emails} requested"]
     else:
         parts = [f"{figures.median} / {figures.longest}"] if figures.median else []
     if figures.bounced:
         parts.append(f"{figures.bounced} bounced")
+    if scenario in CUTS and not figures.duplicates:
+        parts.append("0 duplicated")
     counts = {"lost": figures.lost, "not arrived": figures.not_arrived, "duplicated": figures.duplicates}
     return ", ".join(parts + [f"**{count} {word}**" for word, count in counts.items() if count])
 
@@ -111,7 +113,7 @@ def table(senders: list[str], results: dict[Scenario, dict[str, Figures]]) -> st
         if heading not in rows:
             rows.append(heading)
         columns = [by_sender.get(sender) for sender in senders]
-        rows.append([scenario.title, *(cell(figures) if figures else "" for figures in columns)])
+        rows.append([scenario.title, *(cell(scenario, figures) if figures else "" for figures in columns)])
         if scenario.is_outage:
             delays = (figures and figures.longest_after_recovery for figures in columns)
             rows.append(["… longest after its recovery", *(str(delay or "") for delay in delays)])

@@ -61,6 +61,8 @@ class Scenario:
     memory_bytes: int | None = None
     # Postrider's setting for the first provider.
     rate_per_second: int | None = None
+    # So many Postrider processes share the database, and take the emails in turn.
+    processes: int = 1
     # So many seconds after the fault began, the run stops waiting at the latest.
     max_wait: float = math.inf
 
@@ -170,7 +172,27 @@ ASKS_AGAIN = [
     Scenario("blocked", "Resend's IP address is blocked", Resend, Fault.IS_BLOCKED, has_backup=True, kind=RESET),
     Scenario("held", "Resend accepts emails and holds them", Resend, Fault.HOLDS, has_backup=True, kind=RESET),
 ]
-SCENARIOS = WITH_BACKUP + ONE_PROVIDER + ASKS_AGAIN
+# A provider that hangs delivers its codes when it recovers. So the delay is that of the backup, and each cut there is
+# a duplicate.
+SILENCES: list[tuple[str, str, type[Provider], Fault]] = [
+    ("api", "Resend hangs", Resend, Fault.HANGS_AND_DELIVERS_LATE),
+    ("data", "relay hangs after the data", Relay, Fault.HANGS_AND_DELIVERS_LATE),
+    ("no-greeting", "relay never greets", Relay, Fault.NEVER_GREETS),
+]
+CUTS = [
+    Scenario(
+        f"cut-{name}{suffix}",
+        f"sensitive codes, {title}{remark}",
+        first,
+        fault,
+        has_backup=True,
+        kind=replace(RESET, priority="HIGH"),
+        processes=processes,
+    )
+    for processes, suffix, remark in [(1, "", ""), (2, "-two", ", two processes")]
+    for name, title, first, fault in SILENCES
+]
+SCENARIOS = WITH_BACKUP + CUTS + ONE_PROVIDER + ASKS_AGAIN
 
 
 @dataclass(frozen=True)
@@ -233,7 +255,7 @@ class Trial:
             timeline.enterabs(start + HEALTHY_EMAILS * timing.interval + offset, 0, self.send_measured, [sender])
         # A rate limit does not end.
         if scenario.fault is not Fault.THROTTLES:
-            timeline.enterabs(recovered_at, 0, first.set_fault, [None])
+            timeline.enterabs(recovered_at, 0, first.recover)
         timeline.run()
 
         queued = self.wait_for_queue(sender, deadline=min(window_end + timing.wait, fault_at + scenario.max_wait))

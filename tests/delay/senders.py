@@ -8,7 +8,7 @@ import signal
 import subprocess
 from contextlib import suppress
 from datetime import datetime, timedelta, timezone
-from itertools import batched
+from itertools import batched, cycle
 from pathlib import Path
 from typing import Protocol
 
@@ -44,7 +44,7 @@ class Direct:
 
 
 class Postrider:
-    """A process with a database of its own. Only addresses, credentials, and limits of its host and plan are set."""
+    """Processes with a database of their own. Only addresses, credentials, and limits of host and plan are set."""
 
     def __init__(
         self,
@@ -55,13 +55,14 @@ class Postrider:
         providers: list[Provider],
         memory_bytes: int | None,
         rate_per_second: int | None,
+        processes: int,
     ) -> None:
-        self.port = workspace.port()
+        ports = [workspace.port() for _ in range(processes)]
+        self.port, self.turns = ports[0], cycle(ports)
         self.subjects_by_id: dict[str, str] = {}
         chain = dict(zip(["first", "backup"], providers))
         settings: Json = {
             "database.url": postgres.create_database(name),
-            "server.listen": f"{LOOPBACK}:{self.port}",
             "chains.default": list(chain),
         }
         for provider_name, provider in chain.items():
@@ -73,21 +74,27 @@ class Postrider:
         if events_port := providers[0].events_port:
             settings["events.listen"] = f"{LOOPBACK}:{events_port}"
             settings["providers.first.events.secret"] = f"whsec_{base64.b64encode(EVENT_KEY).decode()}"
+        for index, port in enumerate(ports):
+            self.start(workspace, f"{name}-process-{index + 1}" if index else name, program, settings, port)
+
+    def start(self, workspace: Workspace, name: str, program: Path, settings: Json, port: int) -> None:
+        settings = settings | {"server.listen": f"{LOOPBACK}:{port}"}
         config, log = workspace.folder / f"{name}.toml", workspace.folder / f"{name}.log"
         config.write_text("".join(f"{key} = {json.dumps(value)}\n" for key, value in settings.items()))
         # Environment variables would override the defaults, and SIGTERM would wait for the sends that hang.
         process = workspace.start([program, "serve", "--config", config, "--migrate"], log, signal.SIGKILL, env={})
-        wait_for_start(process, log, self.is_ready)
+        wait_for_start(process, log, lambda: self.is_ready(port))
 
-    def is_ready(self) -> bool:
+    def is_ready(self, port: int) -> bool:
         try:
-            self.call("SendEmail", self.request(Email("ready", "ready@example.org")) | {"validateOnly": True})
+            self.call(port, "SendEmail", self.request(Email("ready", "ready@example.org")) | {"validateOnly": True})
             return True
         except (OSError, RuntimeError):
             return False
 
-    def call(self, method: str, request: Json) -> Json:
-        status, body = post(self.port, f"/postrider.v1.EmailService/{method}", request, {}, CALL_TIMEOUT)
+    @staticmethod
+    def call(port: int, method: str, request: Json) -> Json:
+        status, body = post(port, f"/postrider.v1.EmailService/{method}", request, {}, CALL_TIMEOUT)
         if status != 200:
             raise RuntimeError(f"{method} fails with {status}: {body.decode()}")
         return json.loads(body)
@@ -106,11 +113,12 @@ class Postrider:
         return request
 
     def send(self, email: Email) -> None:
-        self.subjects_by_id[self.call("SendEmail", self.request(email))["messageId"]] = email.subject
+        answer = self.call(next(self.turns), "SendEmail", self.request(email))
+        self.subjects_by_id[answer["messageId"]] = email.subject
 
     def queued(self) -> set[str]:
         batches = batched(list(self.subjects_by_id), 100)
-        answers = [self.call("BatchGetStatus", {"messageIds": ids}) for ids in batches]
+        answers = [self.call(self.port, "BatchGetStatus", {"messageIds": ids}) for ids in batches]
         for message in (message for answer in answers for message in answer["messages"]):
             if message["status"] not in ("STATUS_NOT_YET_SENT", "STATUS_IN_PROCESS", "STATUS_REQUIRED_RESEND"):
                 del self.subjects_by_id[message["messageId"]]
