@@ -31,6 +31,11 @@ impl DeliveryEventKind {
     pub fn shows_delivery(self) -> bool {
         matches!(self, Self::Delivered | Self::Complained | Self::Unsubscribed)
     }
+
+    /// Whether an email that has had such an event counts as bounced or complained of, whatever came later.
+    pub fn is_lasting(self) -> bool {
+        matches!(self, Self::Bounced | Self::Complained)
+    }
 }
 
 named_enum! {

@@ -50,7 +50,7 @@ pub use outcome::{
     Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict, one_line, text_after_code,
 };
 pub use postrider_config::Growth;
-pub use reach::{Doubt, Reach};
+pub use reach::{Carrier, Doubt, Reach};
 pub use recipient::{RecipientOutcome, RecipientState};
 pub use refusal::refusal;
 pub use report_use::ReportUse;

@@ -5,6 +5,9 @@
 //! reply and from the reports that [can be about it](super::attribution::attempts_for). No conclusion is stored, so the
 //! order in which replies and reports arrive does not matter. `reach/truth.rs` tries these rules against the truth.
 
+mod carrier;
+
+pub use self::carrier::Carrier;
 use super::{
     DeliveryEvent, DeliveryEventKind, History, HistoryEntry, ProviderName, RecordedEvent,
     arrival::{Arrival, arrival},

@@ -50,6 +50,8 @@ pub(in crate::delivery) fn steps(text: &str) -> (Vec<HistoryEntry>, Vec<Recorded
                 entries.push(entry(HistoryKind::Reclaim, OutcomeClass::OutcomeUnknown, OutcomeScope::Connection))
             }
             "delivered" => reports.push(report(DeliveryEventKind::Delivered, None)),
+            "complained" => reports.push(report(DeliveryEventKind::Complained, None)),
+            "unsubscribed" => reports.push(report(DeliveryEventKind::Unsubscribed, None)),
             "delayed" => reports.push(report(DeliveryEventKind::Delayed, None)),
             "blocked" => reports.push(report(DeliveryEventKind::Bounced, Some(BounceReason::Blocked))),
             "no such address" => reports.push(report(DeliveryEventKind::Bounced, Some(BounceReason::NoSuchAddress))),
@@ -147,6 +149,54 @@ fn a_report_shows_by_which_attempt_the_email_has_left() {
     ] {
         let found = ask(text, |history| history.handover(ONE).map(|it| (it.provider.cloned(), it.at.minute())));
         assert_eq!(found, expected.map(|(provider, minute)| (Some(ProviderName::new(provider)), minute)), "{text}");
+    }
+}
+
+/// Each carrier with the step at which it has taken the message, such as `a@0 bounced`.
+fn describe(carriers: &[Carrier]) -> String {
+    let texts = carriers.iter().map(|one| {
+        let words =
+            [(one.is_delivered, " delivered"), (one.has_bounce, " bounced"), (one.has_complaint, " complained")];
+        let words = String::from_iter(words.into_iter().filter_map(|(is_set, word)| is_set.then_some(word)));
+        format!("{}@{}{words}", one.provider.as_str(), one.at.minute())
+    });
+    Vec::from_iter(texts).join(", ")
+}
+
+#[test]
+fn a_report_stands_with_the_provider_that_had_the_message() {
+    for (text, expected) in [
+        ("a:503", ""),
+        ("a:lost", ""),
+        ("a:accepted", "a@0"),
+        ("a:accepted, a:delivered", "a@0 delivered"),
+        ("a:accepted, a:blocked", "a@0 bounced"),
+        ("a:accepted, a:delivered, a:blocked", "a@0 bounced"),
+        ("a:accepted, a:complained, a:unsubscribed", "a@0 delivered complained"),
+        ("a:lost, a:accepted, a:delivered", "a@1 delivered"),
+        ("a:lost, a:delayed", "a@0"),
+        ("a:500, a:delayed", ""),
+        ("a:lost, confirmed", "a@0"),
+        ("a:lost, b:accepted, b:delivered, a:blocked", "b@1 delivered, a@0 bounced"),
+        ("restored, b:delivered", "b@1 delivered"),
+        // Two providers share an account.
+        ("a:accepted, b:blocked", "a@0 bounced"),
+        // The bounce of a refused attempt does not count.
+        ("a:rejected, a:no such address", ""),
+        ("a:rejected, a:no such address, b:accepted", "b@2"),
+        ("a:503, a:accepted, a:blocked@0", "a@1"),
+    ] {
+        assert_eq!(describe(&ask(text, |history| history.carriers(ONE))), expected, "{text}");
+    }
+}
+
+#[test]
+fn a_complaint_that_names_nobody_counts_if_the_email_has_several_recipients() {
+    let (entries, mut reports) = steps("a:accepted, a:complained");
+    reports[0].recipient_index = None;
+    for (recipient_count, expected) in [(2, "a@0 complained"), (1, "a@0")] {
+        let history = History { entries: &entries, reports: &reports, recipient_count };
+        assert_eq!(describe(&history.carriers(ONE)), expected);
     }
 }
 
