@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use percent_encoding::{AsciiSet, percent_decode_str, utf8_percent_encode};
+use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
 use postrider_primitives::named_enum;
 
 use super::values::{choose, term};
@@ -10,8 +10,8 @@ use super::values::{choose, term};
 /// The most groupings that a report combines.
 const MAX_GROUPINGS: usize = 2;
 
-/// A tag may contain the characters that separate groups and their values.
-const ESCAPED: &AsciiSet = &AsciiSet::EMPTY.add(b',').add(b'=').add(b'%');
+/// A tag may contain the characters that separate groups and their values, and white space that a form would trim.
+const ESCAPED: &AsciiSet = &CONTROLS.add(b' ').add(b',').add(b'=').add(b'%');
 
 named_enum! {
     /// A property of an email.
@@ -26,9 +26,16 @@ named_enum! {
         /// The one that has accepted it for that recipient.
         Provider = "PROVIDER",
         Priority = "PRIORITY",
-        /// The day on which it was due, in UTC.
+        /// The month in which it was due, in the zone of the report.
+        Month = "MONTH",
         Day = "DAY",
         Hour = "HOUR",
+    }
+}
+
+impl Property {
+    pub fn is_time(self) -> bool {
+        matches!(self, Self::Month | Self::Day | Self::Hour)
     }
 }
 

@@ -7,8 +7,9 @@
 
 mod groups;
 mod values;
+mod zone;
 
-use std::fmt;
+use std::{fmt, time::Duration};
 
 use postrider_primitives::rfc3339;
 use time::OffsetDateTime;
@@ -16,10 +17,11 @@ use time::OffsetDateTime;
 pub use self::groups::{Group, Grouping, Property};
 pub use self::values::{
     DeliveryFilter, EXCLUDED, FAILED, LastProvider, ONLY, QUEUED, Scheduled, choose, parse_client, parse_domain,
-    parse_results, parse_statuses, parse_time,
+    parse_duration, parse_results, parse_statuses, parse_time, parse_time_in,
 };
+pub use self::zone::Zone;
 use crate::{
-    delivery::{EmailResult, EventCause, Lane, OutcomeClass, ProviderName, Status},
+    delivery::{DeliveryEventKind, EmailResult, EventCause, Lane, OutcomeClass, ProviderName, Status},
     message::{ClientId, Priority},
 };
 
@@ -29,7 +31,7 @@ const REFUSAL_CONDITIONS: [&str; 7] =
 
 /// Conditions for messages: all that are set have to match.
 ///
-/// `recipient`, `recipient_domain`, `delivery` and `cause` have to hold for the same recipient.
+/// `recipient`, `recipient_domain`, `delivery`, `cause` and `carried_by` have to hold for the same recipient.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Filter {
     /// The message has one of these statuses. An empty list matches any status.
@@ -81,6 +83,13 @@ pub struct Filter {
     pub delivery: Option<DeliveryFilter>,
     /// The cause of a recipient's latest event: the fault at the provider that made the email bounce or be delayed.
     pub cause: Option<EventCause>,
+    /// A provider that has taken it for a recipient. If `delivery` is BOUNCED or COMPLAINED, this provider must have that
+    /// report.
+    pub carried_by: Option<ProviderName>,
+    /// It is late, if emails have to leave within this time after they are due.
+    pub late_after: Option<Duration>,
+    /// Whether it must have left by another provider than the one that it was meant for.
+    pub is_by_backup: bool,
     /// Whether it was canceled on purpose for the recipient who decides its result, and not for a copy.
     pub is_canceled: Option<bool>,
     pub scheduled: Option<Scheduled>,
@@ -149,6 +158,9 @@ pub const CONDITIONS: &[Condition] = &[
     Condition::LAST_OUTCOME,
     Condition::DELIVERY,
     Condition::CAUSE,
+    Condition::CARRIED_BY,
+    Condition::LATE,
+    Condition::BY_BACKUP,
     Condition::CANCELED,
     Condition::SCHEDULED,
     Condition::HELD,
@@ -333,6 +345,39 @@ impl Condition {
         write: |filter| filter.cause.map(|cause| cause.as_str().to_owned()),
     };
 
+    const CARRIED_BY: Self = Self {
+        name: "carried_by",
+        option: None,
+        label: "Carried by provider",
+        audit_name: "carried by",
+        privacy: Privacy::Public,
+        kind: ValueKind::Text,
+        read: |filter, text, _| values::term(text).map(|name| filter.carried_by = Some(ProviderName::new(name))),
+        write: |filter| filter.carried_by.as_ref().map(|name| name.as_str().to_owned()),
+    };
+
+    const LATE: Self = Self {
+        name: "late",
+        option: Some("--late"),
+        label: "Late after a delay of",
+        audit_name: "late after",
+        privacy: Privacy::Public,
+        kind: ValueKind::Text,
+        read: |filter, text, _| parse_duration(text).map(|within| filter.late_after = Some(within)),
+        write: |filter| filter.late_after.map(|within| humantime::format_duration(within).to_string()),
+    };
+
+    const BY_BACKUP: Self = Self {
+        name: "by_backup",
+        option: Some("--by-backup"),
+        label: "Left by a backup",
+        audit_name: "by backup",
+        privacy: Privacy::Public,
+        kind: ValueKind::Flag,
+        read: |filter, text, _| choose(text, &[true], |_| ONLY).map(|is_wanted| filter.is_by_backup = is_wanted),
+        write: |filter| filter.is_by_backup.then(|| ONLY.to_owned()),
+    };
+
     const SCHEDULED: Self = Self {
         name: "scheduled",
         option: Some("--scheduled"),
@@ -480,13 +525,32 @@ impl Filter {
 
     /// Whether a condition is about what has become of the recipients, so that their histories must be read.
     pub fn needs_history(&self) -> bool {
-        let is_about_events = self.delivery.is_some() || self.cause.is_some();
-        is_about_events || self.is_about_results() || self.is_canceled.is_some() || !self.groups.is_empty()
+        self.is_about_events() || self.is_about_results() || self.is_canceled.is_some() || !self.groups.is_empty()
+    }
+
+    /// Whether a condition is about what providers have answered or reported for a recipient.
+    pub fn is_about_events(&self) -> bool {
+        self.delivery.is_some() || self.cause.is_some() || self.carried_by.is_some()
     }
 
     /// Whether it looks at the result of each email as a whole.
     pub fn is_about_results(&self) -> bool {
-        !self.results.is_empty() || self.lists_emails_once
+        !self.results.is_empty() || self.counts_as_report()
+    }
+
+    /// Whether it selects emails as a report counts them, which leaves out extra copies.
+    pub fn counts_as_report(&self) -> bool {
+        self.lists_emails_once || self.late_after.is_some() || self.is_by_backup
+    }
+
+    /// Whether the providers, bounces and complaints of an email's copies count as those of the email.
+    pub fn includes_carriers_of_copies(&self) -> bool {
+        self.counts_as_report() && self.is_by_result()
+    }
+
+    /// The kind of event that `delivery` names, if it is a [lasting](DeliveryEventKind::is_lasting) one.
+    pub fn lasting_event(&self) -> Option<DeliveryEventKind> {
+        self.delivery?.kind().filter(|kind| kind.is_lasting())
     }
 
     /// Whether it asks what has become of the emails that applications have sent. Their copies are then further tries of
@@ -666,7 +730,8 @@ mod tests {
                 ValueKind::Time => vec!["2026-12-23T10:00:00.5Z"],
                 ValueKind::Text if condition.name == "recipient" => vec!["ada@example.com"],
                 ValueKind::Text if condition.label.ends_with("domain") => vec!["example.com"],
-                ValueKind::Text if condition.name == "group" => vec!["provider=,tag:event==event%3D7%2C%25"],
+                ValueKind::Text if condition.name == "group" => vec!["provider=,tag:event==event%3D7%2C%25%20"],
+                ValueKind::Text if condition.name == "late" => vec!["0s", "1m 30s"],
                 ValueKind::Text => vec!["7"],
             };
             for text in texts {

@@ -1,9 +1,12 @@
 //! The values of a filter's conditions, and how they are read from text. An error completes a sentence about the text.
 
+use std::time::Duration;
+
 use postrider_config::is_client_name;
 use postrider_primitives::{letter_case::fold, named_enum, rfc3339};
 use time::{OffsetDateTime, UtcOffset};
 
+use super::Zone;
 use crate::{
     delivery::{DeliveryEventKind, EmailResult, ProviderName, Status},
     message::{ClientId, EmailAddress},
@@ -36,8 +39,9 @@ named_enum! {
 named_enum! {
     /// A condition on what providers have reported.
     ///
-    /// To match a kind of event, the filter looks at the recipients that meet its other conditions. It takes the latest
-    /// event of each. The worst of these events must be of that kind.
+    /// To match a kind of event, the filter looks at the recipients that meet its other conditions. For a
+    /// [lasting](DeliveryEventKind::is_lasting) kind, a [carrier](crate::delivery::Carrier) of one of them must have such
+    /// a report. For any other, it takes the latest event of each. The worst of these events must be of that kind.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum DeliveryFilter {
         /// See [`DeliveryEventKind::Delivered`].
@@ -152,27 +156,39 @@ pub(super) fn canceled_word(is_wanted: bool) -> &'static str {
 /// Reads a time before `now`, such as `1h`, or RFC 3339. The offset, the seconds and the time of day may be left out.
 /// The result is in UTC.
 pub fn parse_time(text: &str, now: OffsetDateTime) -> Result<OffsetDateTime, String> {
-    // A unit is required, because `humantime` accepts a bare "0".
-    let time = match humantime::parse_duration(text).ok().filter(|_| text.ends_with(char::is_alphabetic)) {
-        Some(age) => age.try_into().ok().and_then(|age| now.checked_sub(age)),
-        None => parse_absolute_time(&text.to_ascii_uppercase()),
+    parse_time_in(text, now, &Zone::default())
+}
+
+/// Like [`parse_time`], but a time without an offset is in this zone.
+pub fn parse_time_in(text: &str, now: OffsetDateTime, zone: &Zone) -> Result<OffsetDateTime, String> {
+    let time = match parse_duration(text) {
+        Ok(age) => age.try_into().ok().and_then(|age| now.checked_sub(age)),
+        Err(_) => parse_absolute_time(&text.to_ascii_uppercase(), zone),
     };
     let time = time.and_then(|time| time.checked_to_offset(UtcOffset::UTC)).filter(|time| time.year() >= 1);
     time.ok_or_else(|| "is not a time like 1h, 7d, 2026-12-24 or 2026-12-24T18:00:00Z".to_owned())
 }
 
-fn parse_absolute_time(text: &str) -> Option<OffsetDateTime> {
+pub fn parse_duration(text: &str) -> Result<Duration, String> {
+    // A unit is required, because `humantime` accepts a bare "0".
+    let duration = humantime::parse_duration(text).ok().filter(|_| text.ends_with(char::is_alphabetic));
+    duration.ok_or_else(|| "is not a duration like 10s or 5m".to_owned())
+}
+
+fn parse_absolute_time(text: &str, zone: &Zone) -> Option<OffsetDateTime> {
     let (date, rest) = text.split_once(['T', ' ']).unwrap_or((text, "00:00"));
-    let (clock, zone) =
+    let (clock, offset) =
         rest.split_at(rest.find(|c: char| !c.is_ascii_digit() && !":.".contains(c)).unwrap_or(rest.len()));
     let seconds = if clock.len() == "00:00".len() { ":00" } else { "" };
-    let zone_start = match zone.trim_start().chars().next() {
+    let offset = offset.trim_start();
+    let offset_start = match offset.chars().next() {
         None => "Z",
         // A `+` that is typed into a browser's address bar arrives as a space.
         Some('0'..='9') => "+",
         Some(_) => "",
     };
-    rfc3339::parse(&format!("{date}T{clock}{seconds}{zone_start}{}", zone.trim_start()))
+    let time = rfc3339::parse(&format!("{date}T{clock}{seconds}{offset_start}{offset}"))?;
+    Some(if offset.is_empty() { zone.instant(time) } else { time })
 }
 
 pub fn parse_client(name: &str) -> Result<ClientId, String> {
@@ -237,6 +253,24 @@ mod tests {
         }
         for text in ["", "0", "yesterday", "24.12.2026", "2026-02-30", "9999-12-31T23:00-05:00", "3000y", "99999999y"] {
             assert!(read(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn only_a_time_without_an_offset_is_in_the_zone() {
+        let berlin = Zone::parse("europe/berlin").unwrap();
+        assert_eq!(berlin.name(), "Europe/Berlin");
+        assert!(Zone::parse("Berlin").is_err());
+        for (text, expected) in [
+            ("2026-12-24 14:30", datetime!(2026-12-24 13:30 UTC)),
+            ("2026-07-01", datetime!(2026-06-30 22:00 UTC)),
+            ("2026-12-24T14:30Z", datetime!(2026-12-24 14:30 UTC)),
+            ("1h", datetime!(2026-12-24 00:30 UTC)),
+            // The clocks show the first of these twice, and skip the second.
+            ("2026-10-25 02:30", datetime!(2026-10-25 00:30 UTC)),
+            ("2026-03-29 02:30", datetime!(2026-03-29 01:30 UTC)),
+        ] {
+            assert_eq!(parse_time_in(text, datetime!(2026-12-24 01:30 UTC), &berlin), Ok(expected), "{text}");
         }
     }
 
