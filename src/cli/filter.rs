@@ -1,11 +1,14 @@
 //! The options that select messages.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::{
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
+};
 
 use clap::Args;
 use postrider_email::{
     delivery::Status,
-    filter::{self, choose},
+    filter::{self, Zone, choose},
 };
 use postrider_monitoring::{
     telemetry::version,
@@ -24,6 +27,7 @@ use tonic::Code;
 use super::{
     CommandError,
     connection::{ConnectionOptions, OperatorClient},
+    duration,
     output::{self, table},
     table::fit_lines,
     values::enum_name,
@@ -69,12 +73,22 @@ pub(super) struct FilterArgs {
     ///
     /// Or one of `delivered`, `delayed`, `bounced`, `complained` and `unsubscribed`; `blocked` for a bounce with a cause;
     /// `none` for a recipient that a provider has accepted and has not reported on; `unsent` for one that got nothing
-    /// and is neither waiting nor sent a copy, even if others got the email.
+    /// and is neither waiting nor sent a copy, even if others got the email. A bounce or a complaint counts whatever came
+    /// later.
     #[arg(long, value_name = "KIND")]
     delivery: Option<String>,
     /// Bounced or delayed because of `ip`, `authentication` or `account`.
     #[arg(long, value_name = "CAUSE")]
     cause: Option<String>,
+    /// Those that a report with this --within counts as late.
+    ///
+    /// A provider has accepted them more than this long after they were due, or they are overdue, have failed or have
+    /// expired.
+    #[arg(long, value_name = "DURATION", value_parser = duration::parser(0..=u64::from(u32::MAX)))]
+    late: Option<Duration>,
+    /// Those that left by another provider than their first.
+    #[arg(long)]
+    by_backup: bool,
     /// Whose subject contains this text, in any letter case.
     #[arg(long, value_name = "TEXT", value_parser = not_blank)]
     subject: Option<String>,
@@ -140,6 +154,11 @@ impl FilterArgs {
 
     /// Converts the options to the filter of the API.
     pub(super) fn read(&self) -> Result<MessageFilter, CommandError> {
+        self.read_in(&Zone::default())
+    }
+
+    /// Like [`Self::read`], but times without an offset are in this zone.
+    pub(super) fn read_in(&self, zone: &Zone) -> Result<MessageFilter, CommandError> {
         let mut statuses = Vec::new();
         for text in &self.statuses {
             statuses.extend(parse_statuses(text)?.into_iter().map(|status| i32::from(to_proto::status(status))));
@@ -154,10 +173,11 @@ impl FilterArgs {
         let cause = parse_optional_enum("--cause", &self.cause, "EVENT_CAUSE_", EventCause::as_str_name)?;
         let scheduled =
             parse_optional_enum("--scheduled", &self.scheduled, "SCHEDULED_FILTER_", ScheduledFilter::as_str_name)?;
-        let accepted_after = self.since.as_deref().map(|text| parse_time("--since", text)).transpose()?;
-        let accepted_before = self.before.as_deref().map(|text| parse_time("--before", text)).transpose()?;
-        let due_after = self.due_since.as_deref().map(|text| parse_time("--due-since", text)).transpose()?;
-        let due_before = self.due_before.as_deref().map(|text| parse_time("--due-before", text)).transpose()?;
+        let accepted_after = self.since.as_deref().map(|text| parse_time_in("--since", text, zone)).transpose()?;
+        let accepted_before = self.before.as_deref().map(|text| parse_time_in("--before", text, zone)).transpose()?;
+        let due_after = self.due_since.as_deref().map(|text| parse_time_in("--due-since", text, zone)).transpose()?;
+        let due_before =
+            self.due_before.as_deref().map(|text| parse_time_in("--due-before", text, zone)).transpose()?;
         let priority = parse_optional_enum("--priority", &self.priority, "PRIORITY_", v1::Priority::as_str_name)?;
 
         Ok(MessageFilter {
@@ -185,6 +205,8 @@ impl FilterArgs {
             due_after,
             due_before,
             priority: priority.into(),
+            late: self.late.and_then(|within| within.try_into().ok()),
+            by_backup: self.by_backup,
         })
     }
 
@@ -202,7 +224,8 @@ async fn require_support(
     client: &mut OperatorClient,
 ) -> Result<(), CommandError> {
     let has_due_time = filter.due_after.is_some() || filter.due_before.is_some();
-    if !filter.copies && filter.priority == 0 && !has_due_time {
+    let is_about_departure = filter.late.is_some() || filter.by_backup;
+    if !filter.copies && filter.priority == 0 && !has_due_time && !is_about_departure {
         return Ok(());
     }
     let needed = version::NUMBER;
@@ -285,7 +308,11 @@ fn parse_optional_enum<T: TryFrom<i32> + Copy + Default>(
 
 /// Parses a time such as `1h`, which means an hour ago, or `2026-12-24`.
 pub(super) fn parse_time(option: &str, text: &str) -> Result<Timestamp, CommandError> {
-    let time = filter::parse_time(text, OffsetDateTime::now_utc());
+    parse_time_in(option, text, &Zone::default())
+}
+
+fn parse_time_in(option: &str, text: &str, zone: &Zone) -> Result<Timestamp, CommandError> {
+    let time = filter::parse_time_in(text, OffsetDateTime::now_utc(), zone);
     let time = time.map_err(|cause| CommandError::Usage(format!("{option}: {text:?} {cause}")))?;
     // `--since 1970-01-01T00:00:00Z` is a way to select everything, but the API refuses that time as an empty one.
     Ok(if time == OffsetDateTime::UNIX_EPOCH { Timestamp { seconds: 0, nanos: 1 } } else { to_proto::timestamp(time) })

@@ -3,7 +3,7 @@
 use std::{array, time::Duration};
 
 use clap::Args;
-use postrider_email::filter::Grouping;
+use postrider_email::filter::{Grouping, Zone};
 use postrider_monitoring::wording;
 use postrider_operations::operator::csv_file;
 use postrider_proto::v1::{GetReportRequest, MessageFilter, Report, ReportRow};
@@ -16,11 +16,12 @@ use super::{
     filter::FilterArgs,
     messages::ListFormat,
     output::{self, Format, FormatArg, cell},
-    values::time_cell,
+    values::{or_null, time_text, to_date_time},
 };
 
-/// The figures of a row: the name of each in CSV and JSON, its heading in the table, and how it is read.
-const COLUMNS: [(&str, &str, ReadFigure); 15] = [
+/// The figures of a row: the name of each in CSV and JSON, its heading in the table, and how it is read. Programs may rely
+/// on their order, so further ones go to the end.
+const COLUMNS: [(&str, &str, ReadFigure); 18] = [
     ("emails", "EMAILS", |row| Figure::Count(row.emails)),
     ("delivered", "DELIVERED", |row| Figure::Count(row.delivered)),
     ("sent", "SENT", |row| Figure::Count(row.sent)),
@@ -36,6 +37,9 @@ const COLUMNS: [(&str, &str, ReadFigure); 15] = [
     ("p99_seconds", "P99", |row| Figure::delay(row.p99_delay)),
     ("late", "LATE", |row| Figure::Count(row.late)),
     ("share_in_time", "IN TIME", |row| Figure::Share(row.share_in_time)),
+    ("messages", "MESSAGES", |row| Figure::Count(row.messages)),
+    ("bounce_rate", "BOUNCE RATE", |row| Figure::Share(row.bounce_rate)),
+    ("complaint_rate", "COMPLAINT RATE", |row| Figure::Share(row.complaint_rate)),
 ];
 
 type ReadFigure = fn(&ReportRow) -> Figure;
@@ -48,25 +52,30 @@ enum Figure {
 
 /// Sum up emails: their results, bounces and delays.
 ///
-/// An email counts once, whatever its copies, at the time when it was due. A key with only the scope list gets the report
-/// of its own client.
+/// An email counts once, whatever its copies, at the time when it was due. The rates are those of the messages that
+/// providers have taken, copies included. A key with only the scope list gets the report of its own client.
 #[derive(Debug, Args)]
 #[command(
-    mut_arg("since", |arg| arg.help("Due since: 1h (ago), 2026-12-24 (UTC), or RFC 3339").conflicts_with("due_since")),
+    mut_arg("since", |arg| arg.help("Due since: 1h (ago), 2026-12-24 (in --zone), or RFC 3339").conflicts_with("due_since")),
     mut_arg("before", |arg| arg.help("Due before this time [default: now]").conflicts_with("due_before")),
     after_help = "\
 Examples:
   postrider report --since 7d --by tag:organiser-,document-type
   postrider report --since 3h --by hour,provider --priority high --within 10s
-  postrider report --since 2026-12-01 --before 2027-01-01 --by day --output csv"
+  postrider report --since 2026-12-01 --before 2027-01-01 --by day --zone Europe/Berlin --output csv"
 )]
 pub(super) struct ReportCommand {
     /// What to group by, or two of them with a comma.
     ///
-    /// `client`, `tag`, `tag:PREFIX`, `document-type`, `sender-domain`, `recipient-domain`, `provider`, `priority`, `day`
-    /// or `hour`. Days and hours are in UTC.
+    /// `client`, `tag`, `tag:PREFIX`, `document-type`, `sender-domain`, `recipient-domain`, `provider`, `priority`,
+    /// `month`, `day` or `hour`.
     #[arg(long, value_name = "GROUPS")]
     by: Vec<String>,
+    /// The time zone, such as Europe/Berlin [default: UTC].
+    ///
+    /// It is that of months, days and hours, and of the times in options that have no offset.
+    #[arg(long, value_name = "NAME")]
+    zone: Option<String>,
     /// The longest delay that counts as in time [default: 10s].
     #[arg(long, value_name = "DURATION", value_parser = duration::parser(0..=u64::from(u32::MAX)))]
     within: Option<Duration>,
@@ -85,7 +94,9 @@ impl ReportCommand {
         let by = Grouping::parse_all(self.by.iter().map(String::as_str));
         let by = by.map_err(|cause| CommandError::Usage(format!("--by: {:?} {cause}", self.by.join(","))))?;
         let by = Vec::from_iter(by.iter().map(Grouping::to_string));
-        let given = self.filter.read()?;
+        let zone = self.read_zone()?;
+        let given = self.filter.read_in(&zone)?;
+        let needs_support = self.zone.is_some() || given.late.is_some() || given.by_backup;
         let filter = MessageFilter {
             due_after: given.due_after.or(given.accepted_after),
             due_before: given.due_before.or(given.accepted_before),
@@ -95,11 +106,18 @@ impl ReportCommand {
             ..given
         };
         let within = self.within.and_then(|within| within.try_into().ok());
-        let request = GetReportRequest { filter: Some(filter), group_by: by.clone(), within };
-        let report = self.read(&mut self.service.connect_as_operator().await?, request).await;
+        let time_zone = zone.name().to_owned();
+        let request = GetReportRequest { filter: Some(filter), group_by: by.clone(), within, time_zone };
+        let report = self.read(&mut self.service.connect_as_operator().await?, request, &zone).await;
         output::clear_progress();
 
         let report = report?;
+        // A process of 0.18.0 ignores these options, and its answer names no zone.
+        if needs_support && report.time_zone.is_empty() {
+            return Err(CommandError::other(
+                "the service does not know --zone, --late and --by-backup: upgrade it first",
+            ));
+        }
         match self.output {
             ListFormat::Text => output::print_result(&table(&by, &report))?,
             ListFormat::Csv => output::print_file(&csv(&by, &report))?,
@@ -111,8 +129,18 @@ impl ReportCommand {
         Ok(ExitStatus::Done)
     }
 
+    fn read_zone(&self) -> Result<Zone, CommandError> {
+        let Some(name) = &self.zone else { return Ok(Zone::default()) };
+        Zone::parse(name).map_err(|cause| CommandError::Usage(format!("--zone: {name:?} {cause}")))
+    }
+
     /// Shows the progress until the report arrives. `--timeout` applies to each step.
-    async fn read(&self, client: &mut OperatorClient, request: GetReportRequest) -> Result<Report, CommandError> {
+    async fn read(
+        &self,
+        client: &mut OperatorClient,
+        request: GetReportRequest,
+        zone: &Zone,
+    ) -> Result<Report, CommandError> {
         let mut responses = client.get_report(self.service.request(request)).await?.into_inner();
         while let Ok(next) = tokio::time::timeout(self.service.timeout(), responses.message()).await
             && let Some(response) = next?
@@ -120,9 +148,9 @@ impl ReportCommand {
             if let Some(report) = response.report {
                 return Ok(report);
             }
-            if response.counted_back_to.is_some() {
+            if let Some(time) = response.counted_back_to.and_then(to_date_time) {
                 let emails = wording::count(response.emails_counted, "email");
-                output::show_progress(&format!("counted {emails}, back to {}", time_cell(response.counted_back_to)));
+                output::show_progress(&format!("counted {emails}, back to {}", zone.write(time)));
             }
         }
         Err(CommandError::other("the service has stopped answering before the report was complete"))
@@ -190,6 +218,8 @@ fn to_json(by: &[String], report: &Report) -> Value {
     json!({
         "by": by,
         "within_seconds": Figure::delay(report.within).value(),
+        "time_zone": or_null(report.time_zone.clone()),
+        "begins_at": or_null(time_text(report.begins_at)),
         "rows": Vec::from_iter(report.rows.iter().map(row)),
         "rest": report.rest.as_ref().map(row),
         "total": report.total.as_ref().map(row),

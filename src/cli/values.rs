@@ -26,7 +26,7 @@ pub(super) fn time_text(timestamp: Option<prost_types::Timestamp>) -> String {
     rfc3339::milliseconds(time).unwrap_or_default()
 }
 
-fn to_date_time(timestamp: prost_types::Timestamp) -> Option<OffsetDateTime> {
+pub(super) fn to_date_time(timestamp: prost_types::Timestamp) -> Option<OffsetDateTime> {
     let time = OffsetDateTime::from_unix_timestamp(timestamp.seconds).ok()?;
     time.replace_nanosecond(timestamp.nanos.try_into().ok()?).ok()
 }

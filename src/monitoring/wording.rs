@@ -85,9 +85,13 @@ pub fn count(count: u64, noun: &str) -> String {
     format!("{} {noun}{}", number(count), plural::form(count, "", "s"))
 }
 
-/// Formats a measured delay. Below an hour it stays in seconds, since whole minutes would be too coarse.
+/// Formats a measured delay. Below an hour it keeps its seconds, since whole minutes would be too coarse.
 pub fn delay(delay: Duration) -> String {
-    if delay < Duration::from_hours(1) { milliseconds(delay.as_secs_f64() * 1e3) } else { duration(delay) }
+    match delay.as_secs() {
+        ..60 => milliseconds(delay.as_secs_f64() * 1e3),
+        seconds @ ..3_600 if !seconds.is_multiple_of(60) => format!("{} min {} s", seconds / 60, seconds % 60),
+        _ => duration(delay),
+    }
 }
 
 /// Formats a duration in its largest units, such as "59 s", "1 h 2 min" or "3 days".
@@ -172,6 +176,12 @@ mod tests {
     fn durations_are_written_in_their_largest_units() {
         let texts = [12, 1_000, 1_500, 59_900, 60_000, 3_720_000, 259_200_000].map(Duration::from_millis).map(duration);
         assert_eq!(texts, ["12 ms", "1 s", "1.5 s", "59 s", "1 min", "1 h 2 min", "3 days"]);
+    }
+
+    #[test]
+    fn long_delays_are_written_in_minutes_or_hours() {
+        let texts = [32, 12_000, 60_000, 2_585_000, 3_720_000].map(Duration::from_millis).map(delay);
+        assert_eq!(texts, ["32 ms", "12 s", "1 min", "43 min 5 s", "1 h 2 min"]);
     }
 
     #[test]

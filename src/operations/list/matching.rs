@@ -1,12 +1,12 @@
 //! Applies a filter's conditions on recipients to one message. It reads nothing.
 
 use postrider_email::{
-    delivery::{DeliveryEvent, DeliveryEventKind, EmailResult, RecipientState, Status},
-    message::{EmailAddress, RecipientIndex},
+    delivery::{Carrier, DeliveryEvent, DeliveryEventKind, EmailResult, RecipientState, Status},
+    message::{EmailAddress, MessageId, RecipientIndex},
 };
-use postrider_store::{CopyLinks, DeliveryFilter, Filter, LastProvider, MessageStatus};
+use postrider_store::{DeliveryFilter, Filter, LastProvider, MessageStatus};
 
-use crate::status::{MessageResult, Recipient, is_unsent, recipients, was_canceled, was_replaced};
+use crate::status::{Copies, MessageResult, Recipient, is_unsent, recipients, was_canceled, was_replaced};
 
 /// The kinds of events, worst first.
 const WORST_FIRST: [DeliveryEventKind; 5] = [
@@ -22,7 +22,7 @@ pub(super) struct Comparison<'a> {
     message: &'a MessageStatus,
     recipients: Vec<Recipient<'a>>,
     result: &'a MessageResult,
-    links: &'a CopyLinks,
+    copies: &'a Copies,
     filter: &'a Filter,
     /// The recipient whose whole address the query has. The others are then ignored.
     named: Option<usize>,
@@ -32,11 +32,11 @@ impl<'a> Comparison<'a> {
     pub(super) fn new(
         message: &'a MessageStatus,
         result: &'a MessageResult,
-        links: &'a CopyLinks,
+        copies: &'a Copies,
         filter: &'a Filter,
         named: Option<usize>,
     ) -> Self {
-        Self { message, recipients: recipients(message), result, links, filter, named }
+        Self { message, recipients: recipients(message), result, copies, filter, named }
     }
 
     /// The recipients that meet all conditions, in the order to, cc, bcc.
@@ -44,7 +44,9 @@ impl<'a> Comparison<'a> {
         let results = &self.filter.results;
         let has_result = |index: usize| results.is_empty() || results.contains(&self.result.recipients[index].result);
         self.indexes()
-            .filter(|&index| self.is_considered(index) && self.has_delivery(index) && has_result(index))
+            .filter(|&index| {
+                self.is_considered(index) && self.has_delivery(index) && self.has_carrier(index) && has_result(index)
+            })
             .collect()
     }
 
@@ -55,6 +57,9 @@ impl<'a> Comparison<'a> {
 
     /// Whether the message as a whole meets the condition `delivery`. Some recipient must match as well.
     pub(super) fn has_overall_delivery(&self) -> bool {
+        if self.filter.delivery.is_none() || self.filter.lasting_event().is_some() {
+            return true;
+        }
         let (event, is_partly_reported) = self.worst_event();
         let kind = event.map(|event| event.kind);
         match self.filter.delivery {
@@ -67,8 +72,31 @@ impl<'a> Comparison<'a> {
         }
     }
 
+    /// The event that a list shows, and whether some recipients have none. A list of bounces or complaints shows one of
+    /// those, even if a later event has followed it.
+    pub(super) fn shown_event(&self, matching: &[usize]) -> (Option<&'a DeliveryEvent>, bool) {
+        let (worst, is_partly_reported) = self.worst_event();
+        let Some(kind) = self.filter.lasting_event().filter(|kind| worst.is_none_or(|event| event.kind != *kind))
+        else {
+            return (worst, is_partly_reported);
+        };
+        let wanted = self.message.delivery_events.iter().rfind(|recorded| {
+            recorded.event.kind == kind
+                && recorded.recipient_index.is_none_or(|index| matching.contains(&usize::from(index.0)))
+        });
+        (wanted.map(|recorded| &recorded.event).or(worst), is_partly_reported)
+    }
+
+    /// The providers that have taken copies for this recipient, if the filter counts those.
+    pub(super) fn carriers_of_copies(&self, recipient: RecipientIndex) -> Vec<(MessageId, Carrier)> {
+        if !self.filter.includes_carriers_of_copies() {
+            return Vec::new();
+        }
+        self.copies.later_carriers(self.message.id, recipient, |address| self.is_wanted(address))
+    }
+
     /// The worst among the latest events of the recipients that count, and whether some of those have no event.
-    pub(super) fn worst_event(&self) -> (Option<&'a DeliveryEvent>, bool) {
+    fn worst_event(&self) -> (Option<&'a DeliveryEvent>, bool) {
         let counts = |&index: &usize| match self.filter.delivery {
             // An email has arrived only if its recipients at other domains have it too.
             Some(DeliveryFilter::Arrived) => self.is_named(index),
@@ -98,7 +126,8 @@ impl<'a> Comparison<'a> {
         let is_left_out = self.recipients.get(index).is_some_and(|recipient| is_unsent(self.message, recipient));
         let is_canceled = self.message.status == Status::Canceled || (is_left_out && was_canceled(self.message));
         is_canceled
-            && !u16::try_from(index).is_ok_and(|index| was_replaced(self.message, RecipientIndex(index), self.links))
+            && !u16::try_from(index)
+                .is_ok_and(|index| was_replaced(self.message, RecipientIndex(index), self.copies.links()))
     }
 
     fn indexes(&self) -> impl Iterator<Item = usize> + use<> {
@@ -109,7 +138,7 @@ impl<'a> Comparison<'a> {
         self.named.is_none_or(|named| self.recipients[named].address.key() == self.recipients[index].address.key())
     }
 
-    /// Whether the recipient meets the conditions other than `delivery` and `results`.
+    /// Whether the recipient meets the conditions other than `delivery`, `carried_by` and `results`.
     fn is_considered(&self, index: usize) -> bool {
         let recipient = &self.recipients[index];
         let filter = self.filter;
@@ -120,8 +149,23 @@ impl<'a> Comparison<'a> {
             && (outcome.is_none() || recipient.verdict.map(|verdict| verdict.class) == outcome)
     }
 
+    /// Whether one provider meets `carried_by`, and has the bounce or the complaint that `delivery` asks for.
+    fn has_carrier(&self, index: usize) -> bool {
+        let kind = self.filter.lasting_event();
+        let provider = self.filter.carried_by.as_ref();
+        if kind.is_none() && provider.is_none() {
+            return true;
+        }
+        let Ok(recipient) = u16::try_from(index).map(RecipientIndex) else { return false };
+        let of_copies = self.carriers_of_copies(recipient).into_iter().map(|(_, carrier)| carrier);
+        self.message.history().carriers(recipient).into_iter().chain(of_copies).any(|carrier| {
+            provider.is_none_or(|name| *name == carrier.provider) && kind.is_none_or(|kind| carrier.has(kind))
+        })
+    }
+
+    /// Leaves bounces and complaints to [`Self::has_carrier`].
     fn has_delivery(&self, index: usize) -> bool {
-        let Some(wanted) = self.filter.delivery else { return true };
+        let Some(wanted) = self.filter.delivery.filter(|_| self.filter.lasting_event().is_none()) else { return true };
         let recipient = &self.recipients[index];
         match (wanted, recipient.delivery) {
             (DeliveryFilter::NotArrived, _) => self.result.recipients[index].result == EmailResult::NotArrived,
@@ -145,7 +189,7 @@ impl<'a> Comparison<'a> {
     fn is_replaced(&self, index: usize) -> bool {
         let message = self.message;
         let has_copy = |index: usize| {
-            u16::try_from(index).is_ok_and(|index| self.links.is_sent_again(message.id, RecipientIndex(index)))
+            u16::try_from(index).is_ok_and(|index| self.copies.links().is_sent_again(message.id, RecipientIndex(index)))
         };
         let mut unsent = self.indexes().filter(|&index| is_unsent(message, &self.recipients[index]));
         let awaits_cancellation = message.status.is_failed() && message.copy_of.is_none() && unsent.all(has_copy);

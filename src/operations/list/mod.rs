@@ -1,11 +1,12 @@
 //! Decides which messages a filter selects. Lists, counts, exports and bulk actions all ask here, so they agree.
 //!
 //! The store checks the conditions on the request, and narrows the candidates. `status` decides their results, and
-//! `matching.rs` applies the conditions on what has become of the recipients.
+//! `matching.rs` applies the conditions on what has become of the recipients. `wait.rs` says whether an email is late.
 
 mod groups;
 mod matching;
 mod row;
+mod wait;
 
 use std::{
     collections::HashMap,
@@ -104,8 +105,10 @@ pub(crate) async fn select(
     };
     let ids = Vec::from_iter(candidates.iter().filter(needs_history).map(|summary| summary.id));
     let (mut histories, copies) = read_histories(outbox, &ids).await?;
+    let now = outbox.clock().now();
     let rows = candidates.into_iter().filter_map(|summary| match histories.remove(&summary.id) {
-        Some(status) => ListRow::if_matching(summary, status, query, &copies),
+        Some(status) => ListRow::if_matching(summary, status, query, &copies)
+            .filter(|row| row.matches_departure(&query.filter, now)),
         None => (!is_judged).then(|| ListRow::without_history(summary)),
     });
     Ok(rows.collect())

@@ -1,9 +1,13 @@
 //! A message in a list, with its result and what has become of its recipients.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    iter,
+};
 
 use postrider_email::{
-    delivery::{DeliveryEvent, Reach, Status},
+    delivery::{Carrier, DeliveryEvent, Reach, Status},
+    filter::Zone,
     message::{ERASED_ADDRESS, EmailAddress, MessageId, RecipientIndex, address_key},
 };
 use postrider_primitives::letter_case::fold;
@@ -46,7 +50,8 @@ pub struct ListRow {
     pub(crate) is_canceled_by_application: bool,
     /// Whether the row stands for its copies too, as in a list by result.
     pub is_by_result: bool,
-    /// The worst among the latest delivery events of the recipients that the list selects.
+    /// The worst among the latest delivery events of the recipients that the list selects. In a list of bounces or
+    /// complaints, it is one of those, unless only a copy has it.
     pub delivery: Option<DeliveryEvent>,
     /// Whether only some of those recipients have an event.
     pub is_partly_reported: bool,
@@ -67,6 +72,8 @@ pub struct ListedRecipient {
     pub tries: Tries,
     /// The copy whose result it has; `None` if that is the message's own.
     pub deciding_copy: Option<DecidingCopy>,
+    /// The providers that have taken its copies, if the list counts those.
+    carriers_of_copies: Vec<(MessageId, Carrier)>,
 }
 
 impl ListRow {
@@ -78,12 +85,12 @@ impl ListRow {
         copies: &Copies,
     ) -> Option<Self> {
         let filter = &query.filter;
-        if filter.lists_emails_once && copies.is_extra(status.id) {
+        if filter.counts_as_report() && copies.is_extra(status.id) {
             return None;
         }
         let result = copies.result(&status);
         let named = named_recipient(&status, query);
-        let comparison = Comparison::new(&status, &result, copies.links(), filter, named);
+        let comparison = Comparison::new(&status, &result, copies, filter, named);
         let matching = comparison.matching();
         // A filter by result is about the email, so its other conditions must not change who decides that.
         let is_selected = |index: usize| {
@@ -98,7 +105,7 @@ impl ListRow {
 
         let shown_result = result.recipients.get(deciding).map_or(result.result, |recipient| recipient.result);
         // A request by SQL that could not be read has a result, but no recipients.
-        let needs_recipient = !status.recipients.is_empty() || filter.delivery.is_some() || filter.cause.is_some();
+        let needs_recipient = !status.recipients.is_empty() || filter.is_about_events();
         let is_canceled = comparison.is_canceled_for(deciding);
         let is_match = (filter.results.is_empty() || filter.results.contains(&shown_result))
             && !(needs_recipient && matching.is_empty())
@@ -125,8 +132,9 @@ impl ListRow {
             is_sent_again: copies.links().is_sent_again(status.id, RecipientIndex(index)),
             tries: copies.tries(&status, RecipientIndex(index)),
             deciding_copy: overall.copy.clone(),
+            carriers_of_copies: comparison.carriers_of_copies(RecipientIndex(index)),
         }));
-        let (delivery, is_partly_reported) = comparison.worst_event();
+        let (delivery, is_partly_reported) = comparison.shown_event(&matching);
         let row = Self {
             is_canceled,
             is_canceled_by_application: copies.is_canceled_by_application(&status),
@@ -146,7 +154,7 @@ impl ListRow {
             status: Some(status),
             recipients,
         };
-        filter.groups.iter().all(|group| row.groups(&group.by).contains(&group.value)).then_some(row)
+        filter.groups.iter().all(|group| row.groups(&group.by, &Zone::default()).contains(&group.value)).then_some(row)
     }
 
     pub(super) fn without_history(summary: Summary) -> Self {
@@ -241,8 +249,33 @@ impl ListRow {
     pub(crate) fn first_departure(&self) -> Option<Departure> {
         let status = self.status.as_ref()?;
         let recipient = RecipientIndex(u16::try_from(self.deciding).ok()?);
-        let has_it = matches!(status.history().reach(recipient), Reach::Delivered | Reach::Accepted);
-        if has_it { Departure::of(status, recipient) } else { self.departure(self.deciding) }
+        let is_own = self.recipients.get(self.deciding)?.deciding_copy.is_none()
+            || matches!(status.history().reach(recipient), Reach::Delivered | Reach::Accepted);
+        if is_own { Departure::of(status, recipient) } else { self.departure(self.deciding) }
+    }
+
+    /// The message and its copies, once for each provider that has taken them for the matching recipients. The
+    /// recipient who decides says whether one is delivered, or else the first that it went to. A bounce or a complaint
+    /// may be anybody's.
+    pub(crate) fn carried_messages(&self) -> Vec<(MessageId, Carrier)> {
+        let Some(status) = &self.status else { return Vec::new() };
+        let mut messages: Vec<(MessageId, Carrier)> = Vec::new();
+        let others = (0..self.recipients.len()).filter(|index| *index != self.deciding);
+        for index in iter::once(self.deciding).chain(others) {
+            let Some(listed) = self.recipients.get(index).filter(|listed| listed.is_matching) else { continue };
+            let Ok(recipient) = u16::try_from(index).map(RecipientIndex) else { continue };
+            let own = status.history().carriers(recipient).into_iter().map(|carrier| (status.id, carrier));
+            for (id, carrier) in own.chain(listed.carriers_of_copies.iter().cloned()) {
+                let known = messages.iter_mut().find(|(other, by)| *other == id && by.provider == carrier.provider);
+                if let Some((_, known)) = known {
+                    known.has_bounce |= carrier.has_bounce;
+                    known.has_complaint |= carrier.has_complaint;
+                } else {
+                    messages.push((id, carrier));
+                }
+            }
+        }
+        messages
     }
 
     /// The copies for the recipient who decides.

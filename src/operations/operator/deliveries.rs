@@ -9,6 +9,13 @@ use postrider_store::{DeliveryCounts, DeliveryStatistics};
 
 use super::{Error, Operator};
 
+/// The names of the providers whose silence about an email means something.
+pub(crate) struct ReportingProviders {
+    pub deliveries: BTreeSet<String>,
+    /// Those that report bounces and complaints.
+    pub bounces: BTreeSet<String>,
+}
+
 /// The delivery events that providers have reported in the last 7 days.
 pub struct Deliveries {
     pub statistics: DeliveryStatistics,
@@ -56,29 +63,41 @@ impl Operator {
         Ok(Deliveries { statistics, figures, events_are_set_up })
     }
 
-    /// The providers that report deliveries: by their settings, or because they have done so in the last 7 days.
-    pub(crate) async fn reporting_providers(&self) -> Result<BTreeSet<String>, Error> {
+    /// The providers that report events: by their settings, or because they have done so in the last 7 days.
+    pub(crate) async fn reporting_providers(&self) -> Result<ReportingProviders, Error> {
         let settings = self.settings();
-        let counts = self.store.statistics.deliveries().await?.providers;
-        let set_up = settings.providers.iter().filter(|(_, provider)| provider.reports_deliveries());
-        let seen = counts.into_iter().filter(|(_, counts)| counts.delivered > 0);
-        Ok(set_up.map(|(name, _)| name.clone()).chain(seen.map(|(name, _)| name)).collect())
+        let counted = self.store.statistics.deliveries().await?.providers;
+        let mut reporting = ReportingProviders { deliveries: BTreeSet::new(), bounces: BTreeSet::new() };
+        for name in settings.providers.keys().chain(counted.keys()) {
+            let (deliveries, bounces) = reports(settings.providers.get(name), counted.get(name));
+            reporting.deliveries.extend(deliveries.then(|| name.clone()));
+            reporting.bounces.extend(bounces.then(|| name.clone()));
+        }
+        Ok(reporting)
     }
 }
 
-/// Sums the events of all providers. A provider counts as reporting a kind of event if its settings say so. It also
-/// counts if it has reported such an event, because this process may not have the settings of every provider.
+/// Whether a provider reports deliveries, and whether it reports bounces and complaints. It does if its settings say so.
+/// It also does if it has reported such an event, because this process may not have the settings of every provider.
+fn reports(settings: Option<&config::Provider>, counts: Option<&DeliveryCounts>) -> (bool, bool) {
+    let has_deliveries = counts.is_some_and(|counts| counts.delivered > 0);
+    let has_events = counts.is_some_and(|counts| counts.delivered + counts.bounced + counts.complained > 0);
+    (
+        has_deliveries || settings.is_some_and(config::Provider::reports_deliveries),
+        has_events || settings.is_some_and(|provider| provider.events.is_some()),
+    )
+}
+
+/// Sums the events of all providers.
 fn figures<'a>(
     providers: &BTreeMap<String, DeliveryCounts>,
     settings_of: impl Fn(&str) -> Option<&'a config::Provider>,
 ) -> [DeliveryFigure; 3] {
     let mut figures = [DeliveryEventKind::Delivered, DeliveryEventKind::Bounced, DeliveryEventKind::Complained]
         .map(|kind| DeliveryFigure { kind, count: 0, recipients: 0 });
-    for (name, &DeliveryCounts { sent, delivered, bounced, complained }) in providers {
-        let settings = settings_of(name);
-        let reports_deliveries = delivered > 0 || settings.is_some_and(config::Provider::reports_deliveries);
-        let has_event_settings = settings.is_some_and(|provider| provider.events.is_some());
-        let reports_any = delivered + bounced + complained > 0 || has_event_settings;
+    for (name, of_provider) in providers {
+        let &DeliveryCounts { sent, delivered, bounced, complained } = of_provider;
+        let (reports_deliveries, reports_any) = reports(settings_of(name), Some(of_provider));
         // Events also arrive for emails that were sent before the period, or by an older version of Postrider that did
         // not count sent emails. So `sent` can be too low, and is raised to keep the rates at or below 100%.
         let recipients = sent.max(delivered + bounced).max(complained);

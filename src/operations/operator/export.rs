@@ -1,6 +1,6 @@
 //! Writes a list as CSV for a spreadsheet, a page at a time, with one row for each recipient.
 
-use std::{array, slice};
+use std::{array, slice, time::Duration};
 
 use postrider_email::message::address_key;
 use postrider_monitoring::wording::list_horizon;
@@ -68,11 +68,15 @@ impl Operator {
     /// lowercase, and has no full stop.
     pub fn retention_warning(&self, filter: &Filter) -> Option<String> {
         let kept = self.settings().retention.finished;
-        let complete_from = self.store.outbox.clock().now() - kept;
-        if filter.accepted_after.max(filter.due_after).is_some_and(|start| start + PERIOD_TOLERANCE >= complete_from) {
-            return None;
-        }
+        let complete_from = self.complete_from(filter, kept)?;
         Some(format!("emails from before {} UTC may be missing: {}", time_cell(complete_from), list_horizon(kept)))
+    }
+
+    /// The time since which all emails are stored, if they are `kept` so long; `None` if the filter's period is within that.
+    pub(crate) fn complete_from(&self, filter: &Filter, kept: Duration) -> Option<OffsetDateTime> {
+        let complete_from = self.store.outbox.clock().now() - kept;
+        let start = filter.accepted_after.max(filter.due_after);
+        start.is_none_or(|start| start + PERIOD_TOLERANCE < complete_from).then_some(complete_from)
     }
 
     async fn export_page(&self, query: &ListQuery, from: ExportPosition, size: usize) -> Result<ExportPage, Error> {

@@ -52,6 +52,7 @@ use crate::{
 };
 pub use bulk_actions::{BulkCounts, BulkRequest, SkippedMessage};
 pub use confirmations::{MAX_NOTE_CHARS, is_confirmed_by_filter, read_note};
+pub(crate) use deliveries::ReportingProviders;
 pub use deliveries::{Deliveries, DeliveryFigure};
 pub use erasure::{ErasePosition, EraseRequest, Erased, ErasedPage, PersonHash};
 pub use error::Error;

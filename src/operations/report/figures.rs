@@ -1,15 +1,16 @@
 //! The figures of one row of a report, and what each email adds to them.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{iter, time::Duration};
 
 use postrider_email::{
-    delivery::{DeliveryEventKind, EmailResult, ProviderName},
+    delivery::{Carrier, EmailResult, ProviderName},
     filter::{DeliveryFilter, Filter},
+    message::MessageId,
 };
 use time::OffsetDateTime;
 
 use super::delays::Delays;
-use crate::list::ListRow;
+use crate::{list::ListRow, operator::ReportingProviders};
 
 #[derive(Default)]
 pub struct Figures {
@@ -21,17 +22,27 @@ pub struct Figures {
     pub not_arrived: u64,
     pub unknown: u64,
     pub canceled: u64,
-    pub bounced: u64,
-    pub complained: u64,
     pub by_backup: u64,
     pub in_time: u64,
     /// Those that left late, have failed or expired, or are overdue.
     pub late: u64,
     /// From being due to being accepted by a provider.
     pub delays: Delays,
-    /// The emails of providers that report deliveries, and how many of those were delivered.
-    reportable: u64,
-    reportable_delivered: u64,
+    /// The emails with a bounce or a complaint. In a provider's row, they are those that had it there.
+    pub bounced: u64,
+    pub complained: u64,
+    /// The messages that providers have taken, copies included. The rates are shares of these.
+    pub messages: u64,
+    pub delivery_rate: Rate,
+    pub bounce_rate: Rate,
+    pub complaint_rate: Rate,
+}
+
+/// A share of the messages whose providers report such an event.
+#[derive(Default)]
+pub struct Rate {
+    part: u64,
+    whole: u64,
 }
 
 /// A figure that a list can show.
@@ -42,82 +53,80 @@ pub enum Count {
     Canceled,
     Bounced,
     Complained,
+    ByBackup,
+    Late,
 }
 
 /// What a report knows of one email.
 pub struct CountedEmail {
     pub accepted_at: OffsetDateTime,
     pub due_since: OffsetDateTime,
-    /// The provider by which it has left.
-    pub provider: Option<ProviderName>,
     pub is_late: bool,
+    /// The email and its copies, once for each provider that has taken them.
+    pub messages: Vec<(MessageId, Carrier)>,
+    /// The provider by which it has left.
+    provider: Option<ProviderName>,
     result: EmailResult,
     is_canceled: bool,
-    event: Option<DeliveryEventKind>,
     is_by_backup: bool,
-    is_reportable: bool,
     /// `None` if it has not left.
     delay: Option<Duration>,
 }
 
 impl CountedEmail {
     /// `None` for a row without a result.
-    pub(super) fn new(
-        row: &ListRow,
-        within: Duration,
-        reporting: &BTreeSet<String>,
-        now: OffsetDateTime,
-    ) -> Option<Self> {
+    pub(super) fn new(row: &ListRow, within: Duration, now: OffsetDateTime) -> Option<Self> {
         let result = row.headline()?.result;
-        let due_since = row.summary.due_since;
-        let since_due = |time: OffsetDateTime| Duration::try_from(time - due_since).unwrap_or_default();
         let departure = row.first_departure();
-        let delay = departure.as_ref().map(|left| since_due(left.ended_at));
-        let is_late = match delay {
-            Some(delay) => delay > within,
-            None if result == EmailResult::Pending => since_due(now) > within,
-            // Canceling an email that is overdue does not undo that.
-            None if row.is_canceled => row.summary.finished_at.is_none_or(|at| since_due(at) > within),
-            None => true,
-        };
-        let is_by_backup = departure.as_ref().is_some_and(|left| left.is_by_backup);
-        let provider = departure.and_then(|left| left.provider);
+        let wait = row.wait(departure.as_ref(), now);
         Some(Self {
             accepted_at: row.summary.accepted_at,
-            due_since,
-            is_reportable: provider.as_ref().is_some_and(|provider| reporting.contains(provider.as_str())),
-            provider,
-            is_late,
+            due_since: row.summary.due_since,
+            is_late: wait.is_late(within),
+            messages: row.carried_messages(),
+            is_by_backup: departure.as_ref().is_some_and(|left| left.is_by_backup),
+            provider: departure.and_then(|left| left.provider),
             result,
             is_canceled: row.is_canceled,
-            event: row.delivery.as_ref().map(|event| event.kind),
-            is_by_backup,
-            delay,
+            delay: wait.delay(),
         })
+    }
+
+    /// The providers in whose rows it or one of its messages counts.
+    pub(super) fn providers(&self) -> Vec<String> {
+        let others = self.messages.iter().map(|(_, carrier)| carrier.provider.as_str());
+        let others = others.filter(|name| *name != self.provider_name());
+        let mut names = Vec::from_iter(iter::once(self.provider_name()).chain(others).map(str::to_owned));
+        names.sort_unstable();
+        names.dedup();
+        names
+    }
+
+    /// Empty if it has not left.
+    fn provider_name(&self) -> &str {
+        self.provider.as_ref().map_or("", ProviderName::as_str)
     }
 }
 
 impl Figures {
-    pub(super) fn add(&mut self, email: &CountedEmail) {
-        self.emails += 1;
-        *match email.result {
-            EmailResult::Pending => &mut self.pending,
-            EmailResult::Sent => &mut self.sent,
-            EmailResult::Delivered => &mut self.delivered,
-            EmailResult::NotArrived if email.is_canceled => &mut self.canceled,
-            EmailResult::NotArrived => &mut self.not_arrived,
-            EmailResult::Unknown => &mut self.unknown,
-        } += 1;
-        self.bounced += u64::from(email.event == Some(DeliveryEventKind::Bounced));
-        self.complained += u64::from(email.event == Some(DeliveryEventKind::Complained));
-        self.by_backup += u64::from(email.is_by_backup);
-        self.late += u64::from(email.is_late);
-        self.reportable += u64::from(email.is_reportable);
-        self.reportable_delivered += u64::from(email.is_reportable && email.result == EmailResult::Delivered);
-        if let Some(delay) = email.delay {
-            self.in_time += u64::from(!email.is_late);
-            self.delays.add(delay);
+    /// Adds as much of an email as belongs to the providers that the row covers.
+    pub(super) fn add(&mut self, email: &CountedEmail, reporting: &ReportingProviders, covers: impl Fn(&str) -> bool) {
+        if covers(email.provider_name()) {
+            self.add_result(email);
         }
+        let mut has_bounce = false;
+        let mut has_complaint = false;
+        for (_, carrier) in email.messages.iter().filter(|(_, carrier)| covers(carrier.provider.as_str())) {
+            self.add_message(carrier, reporting);
+            has_bounce |= carrier.has_bounce;
+            has_complaint |= carrier.has_complaint;
+        }
+        self.bounced += u64::from(has_bounce);
+        self.complained += u64::from(has_complaint);
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.emails == 0 && self.messages == 0
     }
 
     pub fn get(&self, count: Count) -> u64 {
@@ -131,39 +140,77 @@ impl Figures {
             Count::Canceled => self.canceled,
             Count::Bounced => self.bounced,
             Count::Complained => self.complained,
+            Count::ByBackup => self.by_backup,
+            Count::Late => self.late,
         }
     }
 
     pub fn share_in_time(&self) -> Option<f64> {
-        share(self.in_time, self.in_time + self.late)
+        Rate { part: self.in_time, whole: self.in_time + self.late }.share()
     }
 
-    pub fn delivery_rate(&self) -> Option<f64> {
-        share(self.reportable_delivered, self.reportable)
+    fn add_result(&mut self, email: &CountedEmail) {
+        self.emails += 1;
+        *match email.result {
+            EmailResult::Pending => &mut self.pending,
+            EmailResult::Sent => &mut self.sent,
+            EmailResult::Delivered => &mut self.delivered,
+            EmailResult::NotArrived if email.is_canceled => &mut self.canceled,
+            EmailResult::NotArrived => &mut self.not_arrived,
+            EmailResult::Unknown => &mut self.unknown,
+        } += 1;
+        self.by_backup += u64::from(email.is_by_backup);
+        self.late += u64::from(email.is_late);
+        if let Some(delay) = email.delay {
+            self.in_time += u64::from(!email.is_late);
+            self.delays.add(delay);
+        }
     }
-}
 
-impl Count {
-    /// Narrows the filter of a row to the emails of a count above zero. `None` if no filter has exactly those, because a
-    /// further condition would change what the row's own conditions mean.
-    pub fn narrow(self, row: &Filter) -> Option<Filter> {
-        let Filter { provider, last_outcome, delivery, cause, .. } = row;
-        let takes_result = provider.is_none() && last_outcome.is_none() && delivery.is_none() && cause.is_none();
-        let with_result = |result, is_canceled: Option<bool>| {
-            let is_canceled = is_canceled.or(row.is_canceled);
-            takes_result.then(|| Filter { results: vec![result], is_canceled, ..row.clone() })
-        };
-        let with_event = |kind| delivery.is_none().then(|| Filter { delivery: Some(kind), ..row.clone() });
-        match self {
-            Self::Emails => Some(row.clone()),
-            Self::Result(result) => with_result(result, (result == EmailResult::NotArrived).then_some(false)),
-            Self::Canceled => with_result(EmailResult::NotArrived, Some(true)),
-            Self::Bounced => with_event(DeliveryFilter::Bounced),
-            Self::Complained => with_event(DeliveryFilter::Complained),
+    fn add_message(&mut self, carrier: &Carrier, reporting: &ReportingProviders) {
+        self.messages += 1;
+        if reporting.deliveries.contains(carrier.provider.as_str()) {
+            self.delivery_rate.add(carrier.is_delivered);
+        }
+        if reporting.bounces.contains(carrier.provider.as_str()) {
+            self.bounce_rate.add(carrier.has_bounce);
+            self.complaint_rate.add(carrier.has_complaint);
         }
     }
 }
 
-fn share(part: u64, whole: u64) -> Option<f64> {
-    (whole > 0).then(|| part as f64 / whole as f64)
+impl Rate {
+    /// From 0 to 1; `None` without such messages.
+    pub fn share(&self) -> Option<f64> {
+        (self.whole > 0).then(|| self.part as f64 / self.whole as f64)
+    }
+
+    fn add(&mut self, is_part: bool) {
+        self.part += u64::from(is_part);
+        self.whole += 1;
+    }
+}
+
+impl Count {
+    /// Narrows the filter of a report to the emails of a count above zero. `None` if no filter has exactly those, because a
+    /// further condition would change what the report's own conditions mean.
+    pub(super) fn narrow(self, all: &Filter, within: Duration) -> Option<Filter> {
+        let takes_result = all.provider.is_none() && all.last_outcome.is_none() && !all.is_about_events();
+        let with_result = |result, is_canceled: Option<bool>| {
+            let is_canceled = is_canceled.or(all.is_canceled);
+            takes_result.then(|| Filter { results: vec![result], is_canceled, ..all.clone() })
+        };
+        let takes_event = all.delivery.is_none() && all.carried_by.is_none();
+        let with_event = |kind| takes_event.then(|| Filter { delivery: Some(kind), ..all.clone() });
+        match self {
+            Self::Emails => Some(all.clone()),
+            Self::Result(result) => with_result(result, (result == EmailResult::NotArrived).then_some(false)),
+            Self::Canceled => with_result(EmailResult::NotArrived, Some(true)),
+            Self::Bounced => with_event(DeliveryFilter::Bounced),
+            Self::Complained => with_event(DeliveryFilter::Complained),
+            Self::ByBackup => Some(Filter { is_by_backup: true, ..all.clone() }),
+            // An email that is late for the longer time is late for both.
+            Self::Late => Some(Filter { late_after: all.late_after.max(Some(within)), ..all.clone() }),
+        }
+    }
 }

@@ -1,23 +1,26 @@
 //! Sums up a list of emails in groups. It stores nothing, and `list/` decides about each email, so each count equals a list.
+//!
+//! An email counts with its result and its delay at the provider by which it has left. Each of its messages counts for the
+//! rates at the provider that has carried it.
 
 mod delays;
 mod figures;
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::{collections::BTreeMap, time::Duration};
 
-use postrider_email::filter::{Filter, Grouping};
+use postrider_email::{
+    delivery::ProviderName,
+    filter::{Filter, Grouping, Property, Zone},
+};
 use postrider_monitoring::wording;
 use postrider_primitives::boxed;
 use postrider_store::{ListQuery, PageCursor};
 use time::OffsetDateTime;
 
-pub use self::figures::{Count, CountedEmail, Figures};
+pub use self::figures::{Count, CountedEmail, Figures, Rate};
 use crate::{
     list::{self, Detail, LONG_PAGE_SIZE, ListRow},
-    operator::{Error, Operator},
+    operator::{Error, Operator, ReportingProviders},
 };
 
 /// The emails of further groups are summed up in one row.
@@ -31,12 +34,16 @@ pub struct ReportRequest {
     pub by: Vec<Grouping>,
     /// An email is in time if a provider has accepted it at most this long after it was due.
     pub within: Option<Duration>,
+    pub zone: Zone,
 }
 
 /// The figures of the emails that have been read so far.
 pub struct Report {
     pub by: Vec<Grouping>,
     pub within: Duration,
+    pub zone: Zone,
+    /// Where it begins, if its period was asked to begin before all emails are kept.
+    pub begins_at: Option<OffsetDateTime>,
     /// The key has a value for each grouping.
     pub rows: BTreeMap<Vec<String>, Figures>,
     pub rest: Figures,
@@ -44,9 +51,9 @@ pub struct Report {
     query: ListQuery,
     /// The time at which emails are judged as overdue.
     now: OffsetDateTime,
-    reporting_providers: BTreeSet<String>,
-    /// Why the filter may miss emails.
-    warning: Option<String>,
+    reporting: ReportingProviders,
+    /// Why it may have fewer emails than its reader expects.
+    warnings: Vec<String>,
     uncompared_subjects: u64,
     next: Option<PageCursor>,
     is_complete: bool,
@@ -56,20 +63,38 @@ impl Operator {
     /// Returns a report that has no emails yet.
     #[boxed]
     pub async fn begin_report(&self, request: ReportRequest) -> Result<Report, Error> {
-        let ReportRequest { mut filter, by, within } = request;
+        let ReportRequest { mut filter, by, within, zone } = request;
         // Emails get their times from the database, and one that was just accepted must count.
         let now = self.store.outbox.database_time().await?;
         filter.due_before.get_or_insert(now);
         filter.lists_emails_once = true;
+        let mut warnings = Vec::from_iter(self.filter_hint(&filter).await?);
+
+        // Failed emails are usually kept longer than sent ones, and alone they would look like an outage.
+        let retention = self.settings().retention.clone();
+        let kept = retention.finished.min(retention.unresolved);
+        let begins_at = self.complete_from(&filter, kept);
+        if let Some(start) = begins_at {
+            filter.due_after = Some(start);
+            let setting = if kept == retention.finished { "finished" } else { "unresolved" };
+            warnings.push(format!(
+                "the report begins at {} ({}), since some emails are kept for only {} (retention.{setting})",
+                zone.write(start),
+                zone.name(),
+                wording::retention(kept)
+            ));
+        }
         Ok(Report {
             by,
             within: within.unwrap_or(DEFAULT_WITHIN),
+            zone,
+            begins_at,
             rows: BTreeMap::new(),
             rest: Figures::default(),
             total: Figures::default(),
             now,
-            reporting_providers: self.reporting_providers().await?,
-            warning: self.filter_hint(&filter).await?.or_else(|| self.retention_warning(&filter)),
+            reporting: self.reporting_providers().await?,
+            warnings,
             query: ListQuery { filter, search: None },
             uncompared_subjects: 0,
             next: None,
@@ -92,53 +117,78 @@ impl Report {
         self.is_complete
     }
 
-    /// Says what the figures leave out. Each text is in lowercase, and has no full stop.
-    pub fn notes(&self) -> Vec<String> {
-        let providers = Vec::from_iter(self.reporting_providers.iter().map(String::as_str)).join(", ");
-        let rate = if providers.is_empty() {
-            "there is no delivery rate, since no provider reports deliveries".to_owned()
-        } else {
-            format!("the delivery rate counts only the emails of providers that report deliveries: {providers}")
-        };
-        let notes = [self.warning.clone(), wording::uncompared_subjects(self.uncompared_subjects), Some(rate)];
-        notes.into_iter().flatten().collect()
+    /// Says which emails the report leaves out. Each text is in lowercase, and has no full stop.
+    pub fn warnings(&self) -> Vec<String> {
+        self.warnings.iter().cloned().chain(wording::uncompared_subjects(self.uncompared_subjects)).collect()
     }
 
-    /// The filter whose list has the emails of a row, or all of them if `groups` is empty.
-    pub fn filter_of(&self, groups: &[String]) -> Filter {
-        let mut filter = self.query.filter.clone();
-        for (by, value) in self.by.iter().zip(groups) {
-            list::narrow_to_group(&mut filter, by, value);
+    /// Says how to read the figures, in the same form.
+    pub fn notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        if self.by.iter().any(|by| by.property.is_time()) {
+            notes.push(format!("months, days and hours are in {}", self.zone.name()));
         }
-        filter
+        for (rate, events, providers) in [
+            ("delivery rate", "deliveries", &self.reporting.deliveries),
+            ("rate of bounces or complaints", "them", &self.reporting.bounces),
+        ] {
+            let names = Vec::from_iter(providers.iter().map(String::as_str)).join(", ");
+            notes.push(if names.is_empty() {
+                format!("there is no {rate}, since no provider reports {events}")
+            } else {
+                format!("a {rate} counts only the messages of providers that report {events}: {names}")
+            });
+        }
+        notes
+    }
+
+    /// The filter whose list has the emails of a count in a row, or in the total if `groups` is empty. `None` if no filter
+    /// has exactly those.
+    pub fn filter_of(&self, groups: &[String], count: Count) -> Option<Filter> {
+        let mut filter = count.narrow(&self.query.filter, self.within)?;
+        for (by, value) in self.by.iter().zip(groups) {
+            if by.property == Property::Provider && matches!(count, Count::Bounced | Count::Complained) {
+                filter.carried_by = Some(ProviderName::new(value));
+            } else {
+                list::narrow_to_group(&mut filter, by, value, &self.zone);
+            }
+        }
+        Some(filter)
     }
 
     fn add(&mut self, row: &ListRow) -> Option<CountedEmail> {
-        let email = CountedEmail::new(row, self.within, &self.reporting_providers, self.now)?;
-        self.total.add(&email);
-        let mut is_in_rest = false;
-        for key in self.keys(row) {
-            if self.rows.len() < MAX_GROUPS || self.rows.contains_key(&key) {
-                self.rows.entry(key).or_default().add(&email);
+        let email = CountedEmail::new(row, self.within, self.now)?;
+        self.total.add(&email, &self.reporting, |_| true);
+        let mut further: Vec<Vec<String>> = Vec::new();
+        for key in self.keys(row, &email) {
+            if let Some(figures) = self.rows.get_mut(&key) {
+                figures.add(&email, &self.reporting, |provider| covers(&self.by, &key, provider));
+            } else if self.rows.len() < MAX_GROUPS {
+                let mut figures = Figures::default();
+                figures.add(&email, &self.reporting, |provider| covers(&self.by, &key, provider));
+                self.rows.insert(key, figures);
             } else {
-                is_in_rest = true;
+                further.push(key);
             }
         }
-        if is_in_rest {
-            self.rest.add(&email);
-        }
+        self.rest.add(&email, &self.reporting, |provider| further.iter().any(|key| covers(&self.by, key, provider)));
         Some(email)
     }
 
-    /// The keys of the rows that an email counts in.
-    fn keys(&self, row: &ListRow) -> Vec<Vec<String>> {
+    /// The keys of the rows in which an email or one of its messages counts.
+    fn keys(&self, row: &ListRow, email: &CountedEmail) -> Vec<Vec<String>> {
         let mut keys = if self.by.is_empty() { Vec::new() } else { vec![Vec::new()] };
         for by in &self.by {
-            let values = row.groups(by);
+            let values = if by.property == Property::Provider { email.providers() } else { row.groups(by, &self.zone) };
             let extend =
                 |key: Vec<String>| values.iter().map(move |value| [&key[..], std::slice::from_ref(value)].concat());
             keys = keys.into_iter().flat_map(extend).collect();
         }
         keys
     }
+}
+
+/// Whether the row with this key is about that provider, or about all.
+fn covers(by: &[Grouping], key: &[String], provider: &str) -> bool {
+    by.iter().zip(key).all(|(by, value)| by.property != Property::Provider || value == provider)
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use postrider_email::{
-    delivery::{CancelCause, DeliveryEvent, DeliveryEventKind, EmailResult},
+    delivery::{CancelCause, Carrier, DeliveryEvent, DeliveryEventKind, EmailResult},
     message::{ERASED_ADDRESS, EmailAddress, MessageId, RecipientIndex},
 };
 use postrider_store::{CopyLinks, MessageStatus, Outbox, StoreError};
@@ -19,6 +19,8 @@ pub struct Copies {
     links: CopyLinks,
     /// For each relative that is kept and readable, what it says about each of its recipients.
     results: HashMap<MessageId, Vec<RecipientEmailResult>>,
+    /// For each recipient of the same relatives, the providers that have taken the message.
+    carriers: HashMap<(MessageId, RecipientIndex), Vec<Carrier>>,
     /// For the same relatives, the revision that those results come from.
     revisions: HashMap<MessageId, usize>,
     /// Those of them that their application has canceled.
@@ -73,6 +75,9 @@ impl Copies {
         }
         for copy in outbox.condensed_statuses(&ids).await?.into_iter().filter_map(|snapshot| snapshot.status.ok()) {
             copies.results.insert(copy.id, results_of_copy(&copy));
+            for recipient in copy.history().recipients() {
+                copies.carriers.insert((copy.id, recipient), copy.history().carriers(recipient));
+            }
             copies.canceled.extend(copy.history().is_canceled_by_application().then_some(copy.id));
             copies.revisions.insert(copy.id, copy.history().revision());
         }
@@ -106,6 +111,22 @@ impl Copies {
             address: right_address(own_address, &copies).clone(),
             counting: at_right_address(own_address, copies),
         }
+    }
+
+    /// The providers that have taken the later tries for a recipient at the wanted addresses, each with that copy.
+    pub(crate) fn later_carriers(
+        &self,
+        message: MessageId,
+        recipient: RecipientIndex,
+        is_wanted: impl Fn(&EmailAddress) -> bool,
+    ) -> Vec<(MessageId, Carrier)> {
+        let mut found = Vec::new();
+        for copy in self.links.other_tries(message, recipient).later {
+            if self.result_at(Some(copy)).and_then(RecipientEmailResult::copy_address).is_some_and(&is_wanted) {
+                found.extend(self.carriers.get(&copy).into_iter().flatten().map(|carrier| (copy.0, carrier.clone())));
+            }
+        }
+        found
     }
 
     /// A copy in the family of the message that has reached this address, may have, or is on its way there. It may be an

@@ -35,6 +35,10 @@ pub(super) struct Reason {
 }
 
 impl NotArrivedReason {
+    pub(crate) fn is_suppression(self) -> bool {
+        matches!(self, Suppressed | SuppressedAfterBounce | SuppressedAfterComplaint)
+    }
+
     pub(super) const fn saying(self, text: &'static str) -> Reason {
         Reason { kind: self, text }
     }

@@ -129,9 +129,10 @@ fn unknown_outcome(value: i32) -> Result<Option<UnknownOutcome>, Violation> {
 
 /// Whether a list for this filter may have an email in place of the copy that an action applies to.
 pub fn is_by_result(filter: &pb::MessageFilter) -> bool {
+    let is_about_results = !filter.results.is_empty() || filter.late.is_some() || filter.by_backup;
     filter.statuses.is_empty()
         && !filter.copies
-        && (!filter.results.is_empty() || filter.delivery() == pb::DeliveryFilter::NotArrived)
+        && (is_about_results || filter.delivery() == pb::DeliveryFilter::NotArrived)
 }
 
 /// As [`Filter::awaiting_copy`](postrider_email::filter::Filter::awaiting_copy).

@@ -227,7 +227,7 @@ impl Operator {
         }
         if request.filter.delivery == Some(DeliveryFilter::None) || request.filter.results.contains(&EmailResult::Sent)
         {
-            let reporting = self.reporting_providers().await?;
+            let reporting = self.reporting_providers().await?.deliveries;
             candidates.iter_mut().for_each(|candidate| candidate.skip_without_events(&reporting));
         }
         let options = ResendOptions {

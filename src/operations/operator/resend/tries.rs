@@ -77,6 +77,10 @@ fn skip_by_result(
         EmailResult::Unknown if is_accepted && !filter.results.contains(&EmailResult::Unknown) => {
             Some(ResendSkip::MayHaveArrived(listed.reason))
         }
+        // The list also has those whose bounce was about another attempt or another recipient.
+        EmailResult::Sent if filter.lasting_event().is_some() => {
+            Some(ResendSkip::MayHaveArrived("a provider has accepted it, and has reported no bounce for the recipient"))
+        }
         _ if !is_accepted && first.status.is_queued() && filter.selects_unsent() => Some(ResendSkip::Pending),
         _ => None,
     }

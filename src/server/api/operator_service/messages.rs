@@ -1,7 +1,7 @@
 //! Parses the filters, selections and page tokens of operator calls about messages, and converts the results to
 //! protobuf. A *selection* names the messages that a call acts on, by their IDs or by a filter.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use postrider_email::{
@@ -271,12 +271,15 @@ pub(super) fn read_filter(path: &str, filter: Option<pb::MessageFilter>) -> Resu
     let delivery = read_enum(&field("delivery"), filter.delivery, read_delivery, pb::DeliveryFilter::as_str_name);
     let cause = read_enum(&field("cause"), filter.cause, read_cause, pb::EventCause::as_str_name);
     let scheduled = read_enum(&field("scheduled"), filter.scheduled, read_scheduled, pb::ScheduledFilter::as_str_name);
+    let late = filter.late.map(Duration::try_from).transpose().map_err(|_| Violation::new(field("late"), "is below 0"));
 
     let filter = Filter {
         statuses,
         results,
         is_held: filter.held,
         is_copy: filter.copies,
+        is_by_backup: filter.by_backup,
+        late_after: violations.take(late).flatten(),
         includes_due: filter.includes_due && filter.accepted_after.is_some(),
         last_outcome: violations.take(outcome).flatten(),
         delivery: violations.take(delivery).flatten(),

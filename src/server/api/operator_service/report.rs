@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures_util::{Stream, stream};
-use postrider_email::filter::Grouping;
+use postrider_email::filter::{Grouping, Zone};
 use postrider_operations::{
     operator::Operator,
     report::{Figures, Report, ReportRequest},
@@ -20,10 +20,12 @@ use crate::{
 pub(super) fn read_request(request: pb::GetReportRequest) -> Result<ReportRequest, Status> {
     let by = Grouping::parse_all(request.group_by.iter().map(String::as_str));
     let within = request.within.map(Duration::try_from).transpose();
+    let zone = if request.time_zone.is_empty() { Ok(Zone::default()) } else { Zone::parse(&request.time_zone) };
     Ok(ReportRequest {
         filter: read_filter("filter", request.filter)?,
         by: by.map_err(|cause| errors::invalid_field("group_by", cause))?,
         within: within.map_err(|_| errors::invalid_field("within", "is below 0"))?,
+        zone: zone.map_err(|cause| errors::invalid_field("time_zone", cause))?,
     })
 }
 
@@ -49,10 +51,12 @@ pub(super) fn responses(
 fn complete(report: &Report) -> pb::Report {
     pb::Report {
         rows: report.rows.iter().map(|(groups, figures)| row(groups, figures)).collect(),
-        rest: (report.rest.emails > 0).then(|| row(&[], &report.rest)),
+        rest: (!report.rest.is_empty()).then(|| row(&[], &report.rest)),
         total: Some(row(&[], &report.total)),
         within: report.within.try_into().ok(),
-        notes: report.notes(),
+        notes: [report.warnings(), report.notes()].concat(),
+        time_zone: report.zone.name().to_owned(),
+        begins_at: report.begins_at.map(to_proto::timestamp),
     }
 }
 
@@ -73,8 +77,11 @@ fn row(groups: &[String], figures: &Figures) -> pb::ReportRow {
         in_time: figures.in_time,
         late: figures.late,
         share_in_time: figures.share_in_time(),
-        delivery_rate: figures.delivery_rate(),
+        delivery_rate: figures.delivery_rate.share(),
         median_delay: percentile(50),
         p99_delay: percentile(99),
+        messages: figures.messages,
+        bounce_rate: figures.bounce_rate.share(),
+        complaint_rate: figures.complaint_rate.share(),
     }
 }

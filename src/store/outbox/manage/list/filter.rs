@@ -51,6 +51,10 @@ pub(super) fn status_names(filter: &Filter) -> Option<Vec<String>> {
 
 /// The kind of delivery event without which no message matches.
 pub(super) fn required_event(filter: &Filter) -> Option<DeliveryEventKind> {
+    // The cause is that of the latest event, and a bounce or a complaint may be an earlier one.
+    if filter.cause.is_some() && filter.lasting_event().is_some() {
+        return None;
+    }
     match filter.delivery? {
         DeliveryFilter::Blocked => Some(DeliveryEventKind::Bounced),
         DeliveryFilter::Arrived => Some(DeliveryEventKind::Delivered),

@@ -262,7 +262,8 @@ async fn read_matching(
         filter.due_before,
         filter.priority.map(Priority::as_str),
         IdRange::month_until(Day::from_id(range.max())).min(),
-        filter.includes_due
+        filter.includes_due,
+        filter.lasting_event().is_some() && filter.includes_carriers_of_copies()
     )
     .fetch_all(tx)
     .await

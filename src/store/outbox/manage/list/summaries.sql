@@ -44,7 +44,8 @@ with wanted as not materialized (
         $35::timestamptz as due_after,
         $36::timestamptz as due_before,
         $37::text as priority,
-        $39::boolean as includes_due
+        $39::boolean as includes_due,
+        $40::boolean as includes_events_of_copies
 ),
 
 -- $2 and $3 are the lowest and the highest id, so that only the partitions between them are read.
@@ -183,6 +184,10 @@ examined as not materialized (
                     and (wanted.cause is null or delivery_event.cause = wanted.cause)
                     and (delivery is distinct from 'BLOCKED' or delivery_event.cause is not null)
                 limit 1
+            )
+            or includes_events_of_copies and exists (select from copy_link) and (
+                (select true from copy_link where first_id = given.id limit 1)
+                or (select true from copies where message_id = given.id limit 1)
             )
         )
         and (
