@@ -107,6 +107,8 @@ named_enum! {
         SignIn = "postrider-sign-in",
         /// A flash message: the result of an action, shown once on the next page.
         Flash = "postrider-notice",
+        /// The name of the browser's time zone. `assets/times.js` sets it.
+        Zone = "postrider-zone",
     }
 }
 

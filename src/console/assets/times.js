@@ -90,6 +90,16 @@ function useLocalDays(link) {
   link.href = url;
 }
 
+// The server needs the zone to divide a report into days and hours. A report that was made without it is loaded again.
+function tellZone() {
+  const cookie = `postrider-zone=${ZONE}`;
+  const isSet = () => document.cookie.split("; ").includes(cookie);
+  if (isSet()) return;
+  document.cookie = `${cookie}; SameSite=Lax`;
+  if (isSet() && document.getElementById("report")) location.reload();
+}
+
+tellZone();
 showLocalTimes(document);
 document.querySelectorAll(".time-field input").forEach(useLocalTime);
 document.querySelectorAll("a[data-days-back]").forEach(useLocalDays);

@@ -84,7 +84,7 @@ impl TimeAxis {
         [15, 30, 60, 120, 180, 360].into_iter().find(|minutes| *minutes >= min_step).unwrap_or(24 * 60)
     }
 
-    /// Whether each interval is a day in UTC.
+    /// Whether each interval is a day.
     pub(super) fn has_dates(self) -> bool {
         self.step == DAY
     }

@@ -16,6 +16,10 @@ pub(super) struct Chart<'a> {
     /// Shown in place of the chart if nothing was counted.
     pub(super) empty_text: &'static str,
     pub(super) time: TimeAxis,
+    /// The name of the zone that the labels of `time` are in.
+    pub(super) zone: &'a str,
+    /// Where the bar of each interval leads; empty if the bars are no links.
+    pub(super) links: Vec<String>,
     /// Figures for the legend that have no bars of their own.
     pub(super) totals: Vec<(&'static str, u64)>,
     pub(super) above: Vec<Series<'a>>,
@@ -93,12 +97,20 @@ impl Chart<'_> {
                     (below)
                     @for index in 0..intervals {
                         @if let Some(text) = self.tooltip(index) {
-                            rect x=(index) y=(-axis.top) width="1" height=(height) { title { (text) } }
+                            (self.linked(index, html! {
+                                rect x=(index) y=(-axis.top) width="1" height=(height) { title { (text) } }
+                            }))
                         }
                     }
                 }
             }
         }
+    }
+
+    /// Makes the area of an interval a link, if it has one. The keyboard skips it, since a chart has so many.
+    fn linked(&self, index: usize, area: Html) -> Html {
+        let Some(link) = self.links.get(index) else { return area };
+        html! { a href=(link) tabindex="-1" aria-label="Show this time" { (area) } }
     }
 
     /// The tooltip of an interval, which lists its values above zero; `None` if there are none.
@@ -121,7 +133,7 @@ impl Chart<'_> {
             (*highest > 0)
                 .then(|| format!(" {}: highest {} at {}.", series.name, number(*highest), self.time.label(index)))
         };
-        format!("Bar chart, times in UTC.{}", self.series().filter_map(sentence).collect::<String>())
+        format!("Bar chart, times in {}.{}", self.zone, self.series().filter_map(sentence).collect::<String>())
     }
 }
 

@@ -143,6 +143,8 @@ fn empty_chart<'a>(title: &'static str, time: TimeAxis) -> Chart<'a> {
         caption: format!("{} per bar", format::duration(time.step)),
         empty_text: "No emails in this period.",
         time,
+        zone: "UTC",
+        links: Vec::new(),
         totals: Vec::new(),
         above: Vec::new(),
         below: Vec::new(),

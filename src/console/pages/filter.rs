@@ -214,7 +214,7 @@ fn time_field(fields: &Fields<'_>, name: &str, label: &str, now: OffsetDateTime)
 }
 
 /// The value of a condition as the form shows it.
-fn value_text(condition: &Condition, value: &str, now: OffsetDateTime) -> Html {
+pub(super) fn value_text(condition: &Condition, value: &str, now: OffsetDateTime) -> Html {
     html! {
         @match (condition.kind, parse_time(value, now)) {
             (ValueKind::Choice(_) | ValueKind::Flag, _) => (format::label(value)),

@@ -6,10 +6,11 @@ use http::StatusCode;
 use maud::{Html, html};
 use postrider_email::{
     delivery::EmailResult,
-    filter::{Condition, Filter, Grouping, Property, parse_time},
+    filter::{Condition, Filter, Grouping, Property, Zone, parse_duration},
 };
 use postrider_monitoring::wording;
 use postrider_operations::report::{Count, Figures, Report, ReportRequest};
+use time::OffsetDateTime;
 
 use super::filter;
 use crate::{
@@ -17,6 +18,7 @@ use crate::{
     error::PageError,
     format,
     forms::Fields,
+    headers::Cookie,
     layout::{Page, PageReply},
     parameters::Parameters,
     request::PageContext,
@@ -36,10 +38,13 @@ const CONDITION_FIELDS: [&str; 6] = ["due_after", "due_before", "client", "prior
 /// The periods that one click selects. The second is the default.
 const PERIODS: [(&str, &str); 3] = [("3h", "3 hours"), ("24h", "24 hours"), ("7d", "7 days")];
 
+/// The form's hidden field for a start such as `7d`. The field `due_after` would turn it into a fixed time.
+const PERIOD_FIELD: &str = "period";
+
 /// Counting ends after this time, which is before the timeout of a page.
 const TIME_LIMIT: Duration = Duration::from_secs(20);
 
-const COUNTS: [(&str, Count); 9] = [
+const COUNTS: [(&str, Count); 11] = [
     ("Emails", Count::Emails),
     ("Delivered", Count::Result(EmailResult::Delivered)),
     ("Sent", Count::Result(EmailResult::Sent)),
@@ -49,24 +54,28 @@ const COUNTS: [(&str, Count); 9] = [
     ("Canceled", Count::Canceled),
     ("Bounced", Count::Bounced),
     ("Complained", Count::Complained),
+    ("By backup", Count::ByBackup),
+    ("Late", Count::Late),
 ];
 
 /// The figures that no list shows.
-const MEASURES: [(&str, Measure); 6] = [
-    ("Delivery rate", |figures| figures.delivery_rate().map(wording::share)),
-    ("By backup", |figures| Some(format::number(figures.by_backup))),
+const MEASURES: [(&str, Measure); 7] = [
+    ("In time", |figures| figures.share_in_time().map(wording::share)),
     ("Median", |figures| figures.delays.percentile(50).map(wording::delay)),
     ("P99", |figures| figures.delays.percentile(99).map(wording::delay)),
-    ("Late", |figures| Some(format::number(figures.late))),
-    ("In time", |figures| figures.share_in_time().map(wording::share)),
+    ("Messages", |figures| Some(format::number(figures.messages))),
+    ("Delivery rate", |figures| figures.delivery_rate.share().map(wording::share)),
+    ("Bounce rate", |figures| figures.bounce_rate.share().map(wording::share)),
+    ("Complaint rate", |figures| figures.complaint_rate.share().map(wording::share)),
 ];
 
 type Measure = fn(&Figures) -> Option<String>;
 
 pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
-    let mut values = context.parameters().clone();
+    let given = context.parameters();
+    let mut values = given.without(&[PERIOD_FIELD]);
     if !values.has("due_after") {
-        values = values.with("due_after", PERIODS[1].0);
+        values = values.with("due_after", given.all(PERIOD_FIELD).next().unwrap_or(PERIODS[1].0));
     }
     let (status, invalid, results) = match results(context, &values).await {
         Ok(results) => (StatusCode::OK, None, results),
@@ -82,7 +91,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
             h1 { "Report" }
             nav aria-label="Period" {
                 @for (value, name) in PERIODS {
-                    @let is_current = values.get("due_after") == value && !values.has("due_before");
+                    @let is_current = marked_period(&values) == Some(value);
                     a href=(any_time.clone().with("due_after", value).link("report"))
                         aria-current=[is_current.then_some("true")] { (name) }
                 }
@@ -93,6 +102,12 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
         (results)
     };
     Ok(Page::new("Report", body).with_status(status).into())
+}
+
+/// The one of [`PERIODS`] that the report covers, if any.
+fn marked_period(values: &Parameters) -> Option<&'static str> {
+    let mut periods = PERIODS.into_iter().map(|(value, _)| value);
+    periods.find(|value| values.get("due_after") == *value && !values.has("due_before"))
 }
 
 async fn read_request(context: &PageContext, values: &Parameters) -> Result<ReportRequest, PageError> {
@@ -112,13 +127,10 @@ async fn read_request(context: &PageContext, values: &Parameters) -> Result<Repo
     for grouping in by.iter_mut().filter(|one| one.property == Property::Tag && one.tag_prefix.is_empty()) {
         prefix.clone_into(&mut grouping.tag_prefix);
     }
-    // A duration is written like the start of a period.
-    let read_within = |text: &str| {
-        let start = parse_time(text, context.now).ok().filter(|_| !text.contains('-'));
-        let within = start.and_then(|start| Duration::try_from(context.now - start).ok());
-        within.ok_or_else(|| PageError::invalid("within", "is not a duration like 10s or 5m"))
-    };
-    Ok(ReportRequest { filter, by, within: values.all("within").next().map(read_within).transpose()? })
+    let within = values.all("within").next().map(parse_duration).transpose();
+    let within = within.map_err(|cause| PageError::invalid("within", cause))?;
+    let zone = Cookie::Zone.read(&context.input.headers).and_then(|name| Zone::parse(name).ok());
+    Ok(ReportRequest { filter, by, within, zone: zone.unwrap_or_default() })
 }
 
 async fn results(context: &PageContext, values: &Parameters) -> Result<Html, PageError> {
@@ -135,36 +147,64 @@ async fn results(context: &PageContext, values: &Parameters) -> Result<Html, Pag
         }
         context.operator().continue_report(&mut report).await?.iter().for_each(|email| timeline.add(email));
     }
+    let any_time = values.without(&["due_after", "due_before"]);
+    let link = |start: OffsetDateTime, end: OffsetDateTime| {
+        let since = any_time.clone().with("due_after", &filter::write_time(start));
+        since.with("due_before", &filter::write_time(end)).link("report")
+    };
     Ok(html! {
-        (timeline.render(&charts::provider_order(&context.settings)))
+        @for warning in report.warnings() { p.notice.warning { (format::capitalized(&warning)) "." } }
+        (timeline.render(&charts::provider_order(&context.settings), &report.zone, link))
         div.card.wide tabindex="0" role="region" aria-label="Figures" { (table(&report)) }
         p.muted {
             "An email is in time if a provider has accepted it within " (wording::delay(report.within)) " of being due. "
-            "One that has failed, has expired or is overdue is late. Days and hours are in UTC."
+            "One that has failed, has expired or is overdue is late, unless its address is suppressed. "
+            "The rates are shares of the messages that providers have taken, copies included. "
+            "A bounce or a complaint stands with the provider that had it."
             @for note in report.notes() { " " (format::capitalized(&note)) "." }
         }
     })
 }
 
-fn form(context: &PageContext, fields: &Fields<'_>) -> Html {
-    let is_shown = |name: &str| CONDITION_FIELDS.contains(&name) || OWN_FIELDS.iter().any(|(own, _)| *own == name);
-    let others = Vec::from_iter(fields.values.pairs().filter(|(name, _)| !is_shown(name)));
+/// The groups and conditions that are set. A period that is marked above needs no chip.
+fn chips(values: &Parameters, now: OffsetDateTime) -> Html {
+    let shown = values.pairs().filter(|(name, _)| *name != "due_after" || marked_period(values).is_none());
     html! {
-        details.card.filters open[fields.invalid.is_some()] {
-            summary {
-                "Groups and filters"
-                @for (name, value) in fields.values.pairs().filter(|(name, _)| *name != "due_after" || fields.values.has("due_before")) {
-                    @let label = filter::labels().chain(OWN_FIELDS).find(|(known, _)| *known == name);
-                    " " span.chip { (label.map_or(name, |(_, label)| label)) ": " (value) }
+        @for (name, value) in shown {
+            @let label = filter::labels().chain(OWN_FIELDS).find(|(known, _)| *known == name);
+            " "
+            span.chip {
+                (label.map_or(name, |(_, label)| label)) ": "
+                @if let Some(condition) = Condition::named(name) {
+                    (filter::value_text(condition, value, now))
+                } @else {
+                    (value)
                 }
             }
+        }
+    }
+}
+
+fn form(context: &PageContext, given: &Fields<'_>) -> Html {
+    let start = given.values.get("due_after");
+    let values = if parse_duration(start).is_ok() {
+        given.values.without(&["due_after"]).with(PERIOD_FIELD, start)
+    } else {
+        given.values.clone()
+    };
+    let fields = Fields { values: &values, invalid: given.invalid };
+    let is_shown = |name: &str| CONDITION_FIELDS.contains(&name) || OWN_FIELDS.iter().any(|(own, _)| *own == name);
+    let others = Vec::from_iter(values.pairs().filter(|(name, _)| !is_shown(name)));
+    html! {
+        details.card.filters open[fields.invalid.is_some()] {
+            summary { "Groups and filters" (chips(given.values, context.now)) }
             form.stack action="report" {
                 @for (name, value) in others { input type="hidden" name=(name) value=(value); }
                 div.fields {
                     @for (name, label) in &OWN_FIELDS[..2] { (grouping_field(fields.values, name, label)) }
                     @for (name, label) in &OWN_FIELDS[2..] { (fields.text(name, label)) }
                     @for condition in CONDITION_FIELDS.into_iter().filter_map(Condition::named) {
-                        (filter::field(fields, condition, context.now.truncate_to_second()))
+                        (filter::field(&fields, condition, context.now.truncate_to_second()))
                     }
                 }
                 div.buttons { button.primary { "Show" } a.button href="report" { "Clear" } }
@@ -205,24 +245,25 @@ fn table(report: &Report) -> Html {
             tbody {
                 @for (groups, figures) in &report.rows {
                     @let values = Vec::from_iter(groups.iter().map(|value| if value.is_empty() { "(none)" } else { value }));
-                    (row(&values.join(" / "), figures, Some(&report.filter_of(groups))))
+                    (row(&values.join(" / "), figures, |count| report.filter_of(groups, count)))
                 }
-                @if report.rest.emails > 0 { (row("All other groups", &report.rest, None)) }
-                (row("Total", &report.total, Some(&report.filter_of(&[]))))
+                @if !report.rest.is_empty() { (row("All other groups", &report.rest, |_| None)) }
+                (row("Total", &report.total, |count| report.filter_of(&[], count)))
             }
         }
     }
 }
 
-/// `filter` selects the emails of the row, if one does.
-fn row(label: &str, figures: &Figures, filter: Option<&Filter>) -> Html {
+/// `filter_of` gives the filter that selects the emails of a count, if one does.
+fn row(label: &str, figures: &Figures, filter_of: impl Fn(Count) -> Option<Filter>) -> Html {
     html! {
         tr {
             td { bdi { (label) } }
             @for (_, count) in COUNTS {
                 @let number = figures.get(count);
+                @let listed = (number > 0).then_some(count).and_then(&filter_of);
                 td.number {
-                    @match filter.filter(|_| number > 0).and_then(|filter| count.narrow(filter)) {
+                    @match listed {
                         Some(filter) => a href=(filter::write(&filter).link("messages")) { (format::number(number)) },
                         None => (format::number(number)),
                     }
