@@ -62,6 +62,17 @@ async fn the_bounce_of_a_duplicate_undoes_no_delivery_and_gets_no_copy() {
 }
 
 #[tokio::test]
+async fn the_bounce_of_a_lost_reply_is_listed_but_gets_no_copy_if_the_backup_has_the_email() {
+    let Doubled { database, service, id, _providers } = doubled(Fault::DropAfterAccept, |setup| setup).await;
+    record(&database, vec![event(id.parse().unwrap(), "first", Bounced, ADA)]).await;
+
+    assert_eq!(service.status(&id).await.result(), EmailResult::Sent);
+    assert!(run(command(service.url(), "list --delivery bounced")).await.out.contains(&id));
+    assert!(run(command(service.url(), "resend --delivery bounced")).await.out.starts_with("0 will be sent again\n"));
+    service.finish().await;
+}
+
+#[tokio::test]
 async fn the_automatic_copy_follows_both_bounces_and_avoids_the_provider_that_was_blocked() {
     let resending = |setup: Setup| setup.set("policy.resend_blocked", true).set("retention.interval", "100ms");
     let Doubled { database, service, id, _providers } = doubled(Fault::DropAfterAccept, resending).await;

@@ -206,7 +206,7 @@ async fn a_client_gets_the_report_of_its_own_emails() {
     }
     let rows = async |client: &str, named: &str| {
         let filter = Some(MessageFilter { client: named.into(), ..Default::default() });
-        let request = GetReportRequest { filter, group_by: vec!["client".into()], within: None };
+        let request = GetReportRequest { filter, group_by: vec!["client".into()], ..Default::default() };
         let mut responses =
             OperatorServiceClient::new(lazy(&service)).get_report(with_key(request, client)).await?.into_inner();
         let rows = responses.message().await?.unwrap().report.unwrap().rows;

@@ -89,6 +89,8 @@ async fn a_filter_is_described_without_its_addresses_and_tags() {
         held: false,
         includes_due: false,
         copies: false,
+        late: None,
+        by_backup: false,
         results: vec![pb::EmailResult::Pending.into()],
         statuses: vec![pb::Status::NotYetSent.into(), pb::Status::RequiredResend.into()],
         client: "shop".into(),

@@ -340,7 +340,7 @@ async fn erasure_and_the_removal_of_content_take_the_subject_from_lists_and_sear
 }
 
 #[tokio::test]
-async fn a_list_shows_and_filters_by_the_worst_of_the_latest_events() {
+async fn a_list_goes_by_the_worst_of_the_latest_events_but_finds_each_bounce() {
     use DeliveryEventKind::{Bounced, Complained, Delayed, Delivered, Unspecified};
     let service = service().await;
     // The recipient and the kind of each event, the oldest first.
@@ -364,9 +364,12 @@ async fn a_list_shows_and_filters_by_the_worst_of_the_latest_events() {
     send(&service, request()).await;
     assert_eq!(page(&service, ListMessagesRequest::default()).await.messages[0].delivery(), Unspecified);
     for (id, (_, kind)) in sent.iter().zip(cases) {
+        // The third email has bounced too, before it was delivered.
+        let expected = if kind == Bounced { vec![sent[2].as_str(), id.as_str()] } else { vec![id.as_str()] };
         for text in ["", "ob@", "hello"] {
             let found = page(&service, ListMessagesRequest { delivery: kind.into(), ..search(text) }).await.messages;
-            assert_eq!((ids(&found), found[0].delivery()), (vec![id.as_str()], kind));
+            assert_eq!(ids(&found), expected);
+            assert!(found.iter().all(|message| message.delivery() == kind), "{kind:?}");
         }
     }
     let filter = Some(MessageFilter { recipient: "BOB@x.example".into(), ..Default::default() });

@@ -54,6 +54,8 @@ fn cases(middle: OffsetDateTime) -> Vec<Case> {
         case("scheduled", "only", |filter| filter.set_scheduled(pb::ScheduledFilter::Only)),
         case("held", "only", |filter| filter.held = true),
         case("copies", "only", |filter| filter.copies = true),
+        case("late", "0s", |filter| filter.late = Some(prost_types::Duration::default())),
+        case("by_backup", "only", |filter| filter.by_backup = true),
         case("accepted_after", &in_berlin, move |filter| filter.accepted_after = at(middle)),
         case("accepted_after", "1h", move |filter| filter.accepted_after = at(hour_ago)),
         case("accepted_before", &in_berlin, move |filter| filter.accepted_before = at(middle)),

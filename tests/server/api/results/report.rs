@@ -2,7 +2,10 @@
 
 use std::time::{Duration, SystemTime};
 
-use postrider_email::{delivery::EmailResult as StoredResult, filter::Grouping};
+use postrider_email::{
+    delivery::EmailResult as StoredResult,
+    filter::{Grouping, Zone},
+};
 use postrider_operations::report::{Count, Report, ReportRequest};
 use postrider_proto::v1::{self as pb, EmailResult};
 use postrider_store::{DeliveryFilter, Filter, LastProvider};
@@ -57,7 +60,9 @@ impl Outbox {
     }
 
     async fn report_of(&self, filter: Filter, by: &str) -> Report {
-        let request = ReportRequest { filter, by: Grouping::parse_all([by]).unwrap(), within: None };
+        let by = Grouping::parse_all([by]).unwrap();
+        // No email may become overdue between the report and its lists.
+        let request = ReportRequest { filter, by, within: Some(HOUR), zone: Zone::parse("Asia/Kolkata").unwrap() };
         let mut report = self.service.operator.begin_report(request).await.unwrap();
         while !report.is_complete() {
             self.service.operator.continue_report(&mut report).await.unwrap();
@@ -68,11 +73,11 @@ impl Outbox {
     /// Each count equals the list that it leads to.
     async fn check_lists(&self, report: &Report, name: &str) {
         assert!(!report.rows.is_empty(), "{name}");
-        let counts = [Count::Emails, Count::Canceled, Count::Bounced, Count::Complained];
+        let counts = [Count::Emails, Count::Canceled, Count::Bounced, Count::Complained, Count::ByBackup, Count::Late];
         let counts = Vec::from_iter(counts.into_iter().chain(StoredResult::ALL.map(Count::Result)));
         for (groups, figures) in &report.rows {
             for (index, count) in counts.iter().enumerate().filter(|(_, count)| figures.get(**count) > 0) {
-                if let Some(filter) = count.narrow(&report.filter_of(groups)) {
+                if let Some(filter) = report.filter_of(groups, *count) {
                     assert_eq!(
                         self.count(filter).await as u64,
                         figures.get(*count),
