@@ -56,3 +56,6 @@ as $$
             and coalesce(delivery_event.recipient_index = accepted.recipient_index, true)
     ) as reported
 $$;
+
+-- A plan for any ID would open the partitions of all days.
+alter function send_at_of set plan_cache_mode = force_custom_plan;

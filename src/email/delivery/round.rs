@@ -153,9 +153,9 @@ pub enum Conclusion {
 }
 
 impl Round {
-    /// The provider of the last attempt, if its outcome is unknown.
+    /// The provider of the last attempt whose outcome is unknown.
     pub fn lost_at(&self) -> Option<&ProviderName> {
-        self.attempts.last().filter(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown))?.provider.as_ref()
+        self.attempts.iter().rfind(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown))?.provider.as_ref()
     }
 
     /// The attempt whose lost reply has ended the round, so that the message waits for a confirmation. A code does not

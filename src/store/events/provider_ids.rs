@@ -69,11 +69,16 @@ impl EventLog {
     pub async fn names_unreported(&self, provider: &str, words: &[String]) -> Result<bool, StoreError> {
         let ids: Vec<Uuid> = words.iter().filter_map(|word| word.parse().ok()).collect();
         let now = self.database.clock.now();
-        let recent = IdRange::sent_promptly_since(now, now);
-        let database = self.database.general_pool.with_settings(BY_INDEX);
-        let statement =
-            sqlx::query_file_scalar!("events/names_unreported.sql", provider, &ids, words, recent.min(), recent.max());
-        Ok(statement.fetch_one(&database).await?)
+        let pool = &self.database.general_pool;
+        let database = pool.with_settings(BY_INDEX);
+        for days in tally::sent_since(pool, now - time::Duration::DAY, now).await? {
+            let (min, max) = (days.range.min(), days.range.max());
+            let statement = sqlx::query_file_scalar!("events/names_unreported.sql", provider, &ids, words, min, max);
+            if statement.fetch_one(&database).await? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Records the deliveries among events that match no message, so that their provider is not taken for silent.

@@ -70,6 +70,7 @@ async fn jobs_calls_commands_and_pages_work_on_400_days_with_room_for_the_locks_
     let [retried, expired, sent] = [site.schedule(40).await, site.schedule(40).await, site.schedule(40).await];
     // Few connections, since several statements for a month each would use up these locks too.
     let setup = site.setup.clone().set("database.max_connections", 4).set("retention.interval", "1s");
+    let setup = setup.set("retention.content_after_success", "drop");
     let setup = setup.set("console.keys", [KeyHash::from_key(KEY.as_bytes()).to_string()]);
     let process = Process::start(database, &setup.set("database.acquire_timeout", "60s")).await;
 

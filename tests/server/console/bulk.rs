@@ -12,7 +12,7 @@ use postrider_test_support::{
     visitor::Visitor,
 };
 
-use super::{BAD_CONTENT, KEY, System, column};
+use super::{KEY, System, column};
 
 const RETRIED: &str = "event where kind = 'RETRIED'";
 

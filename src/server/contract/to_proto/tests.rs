@@ -128,6 +128,7 @@ fn a_status_response_has_every_field() {
         detail: "said so".into(),
         result: pb::EmailResult::Pending.into(),
         deciding_copy: None,
+        not_arrived_reason: pb::NotArrivedReason::Unspecified.into(),
         reason: "the provider deferred it".into(),
     };
     assert_eq!(response.result(), pb::EmailResult::Sent);

@@ -134,7 +134,10 @@ async fn hold_queued(tx: &mut Tx) -> sqlx::Result<usize> {
         let ids = next.fetch_all(&mut *tx).await?;
         let Some(last) = ids.last() else { return Ok(held) };
         after = *last;
+        // The transaction would otherwise collect the locks on the partitions of all batches.
+        sqlx::raw_sql("savepoint batch").execute(&mut *tx).await?;
         let mut changes = change::read(tx, &ids, Extent::History).await?;
+        sqlx::raw_sql("rollback to savepoint batch; release savepoint batch").execute(&mut *tx).await?;
         changes.iter_mut().for_each(|change| change.apply(Event::Restored));
         held += changes.iter().filter(|change| change.is_applied() && !change.before.is_held()).count();
         change::write(&mut *tx, &changes).await?;

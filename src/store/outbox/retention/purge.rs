@@ -10,8 +10,9 @@ use uuid::Uuid;
 use crate::{
     Outbox, StoreError,
     database::BY_INDEX,
-    day::{Day, Span, id_spans},
+    day::{Day, IdRange, Span, id_spans},
     error::interval,
+    outbox::tally,
 };
 
 /// How many of the oldest failed messages are read to find the days that need purging.
@@ -90,7 +91,7 @@ pub struct ContentPurge {
     outbox: Outbox,
     /// How many messages one statement reads.
     batch: u32,
-    /// The finish time of the last message that was examined.
+    /// When the last complete run began.
     examined_until: OffsetDateTime,
 }
 
@@ -118,17 +119,27 @@ impl ContentPurge {
     /// finished message that is stored.
     #[boxed]
     pub async fn remove_sent_content(&mut self) -> Result<u64, StoreError> {
+        let (pool, now) = (&self.outbox.database.slow_query_pool, self.outbox.database.clock.now());
+        let since = self.examined_until - OVERLAP;
         let mut dropped = 0;
-        let mut last = (self.examined_until - OVERLAP, Uuid::nil());
+        for days in pool.with_retries("spent", || tally::sent_since(pool, since, now)).await? {
+            dropped += self.remove_sent_content_in(days.range, since).await?;
+        }
+        self.examined_until = now;
+        Ok(dropped)
+    }
+
+    async fn remove_sent_content_in(&self, range: IdRange, since: OffsetDateTime) -> Result<u64, StoreError> {
+        let mut dropped = 0;
+        let mut last = (since, Uuid::nil());
         loop {
-            let finished = self.finished_after(last).await?;
+            let finished = self.finished_after(last, range).await?;
             let sent: Vec<Uuid> = finished.iter().filter(|row| row.is_sent).map(|row| row.id).collect();
             for span in id_spans(sent) {
                 dropped += self.outbox.remove_contents(&span).await?;
             }
             if let Some(row) = finished.last() {
                 last = (row.finished_at, row.id);
-                self.examined_until = row.finished_at;
             }
             if finished.len() < usize::try_from(self.batch).unwrap_or(usize::MAX) {
                 return Ok(dropped);
@@ -136,7 +147,11 @@ impl ContentPurge {
         }
     }
 
-    async fn finished_after(&self, (time, id): (OffsetDateTime, Uuid)) -> Result<Vec<FinishedRow>, StoreError> {
+    async fn finished_after(
+        &self,
+        (time, id): (OffsetDateTime, Uuid),
+        range: IdRange,
+    ) -> Result<Vec<FinishedRow>, StoreError> {
         let database = self.outbox.database.slow_query_pool.with_settings(BY_INDEX);
         let statement = || {
             sqlx::query_as!(
@@ -149,12 +164,16 @@ impl ContentPurge {
                 from event
                 where finished_at is not null
                     and (finished_at, message_id) > ($1, $2)
+                    and message_id >= $4
+                    and message_id <= $5
                 order by finished_at, message_id
                 limit $3
                 "#,
                 time,
                 id,
-                i64::from(self.batch)
+                i64::from(self.batch),
+                range.min(),
+                range.max()
             )
         };
         database.fetch_all_with_retries("spent", statement).await
