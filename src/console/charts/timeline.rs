@@ -19,13 +19,28 @@ const MAX_BARS: i64 = 170;
 /// A shorter chart might have no round time to label.
 const MIN_MINUTES: i64 = 30;
 
+/// The chart goes on for at least so long after the last email was due, so that it shows where a backlog was sent.
+const MIN_AFTERMATH_MINUTES: i64 = 120;
+
+/// Late emails that were due further apart are not taken for one outage.
+const MAX_GAP_MINUTES: i64 = 15;
+
 /// Numbers of emails, by the minutes since 1970.
 type Minutes = BTreeMap<i64, u64>;
+
+/// Late emails that were due close together.
+struct LateRun {
+    start: OffsetDateTime,
+    end: OffsetDateTime,
+    emails: u64,
+}
 
 #[derive(Default)]
 pub(crate) struct Timeline {
     by_provider: BTreeMap<ProviderName, Minutes>,
     late: Minutes,
+    /// The first and the last minute in which an email was due.
+    due: Option<(i64, i64)>,
 }
 
 impl Timeline {
@@ -34,8 +49,10 @@ impl Timeline {
             let minutes = self.by_provider.entry(carrier.provider.clone()).or_default();
             *minutes.entry(minute_of(carrier.at)).or_default() += 1;
         }
+        let due = minute_of(email.due_since);
+        self.due = Some(self.due.map_or((due, due), |(first, last)| (first.min(due), last.max(due))));
         if email.is_late {
-            *self.late.entry(minute_of(email.due_since)).or_default() += 1;
+            *self.late.entry(due).or_default() += 1;
         }
     }
 
@@ -46,17 +63,39 @@ impl Timeline {
         zone: &Zone,
         link: impl Fn(OffsetDateTime, OffsetDateTime) -> String,
     ) -> Html {
+        let all = self.by_provider.values().flat_map(|minutes| minutes.range(self.end()..));
+        let taken_later: u64 = all.map(|(_, count)| count).sum();
         html! {
             (self.chart(order, zone, &link).unwrap_or_default())
-            @if let Some((first, last)) = self.late.keys().next().zip(self.late.keys().next_back()) {
-                @let start = time_of(*first);
-                @let end = time_of(*last + 1);
+            @if taken_later > 0 {
+                p.muted { "Messages that were taken after the end of the chart: " (format::number(taken_later)) "." }
+            }
+            @if let Some(run) = self.largest_late_run() {
                 p {
-                    "The late emails were due "
-                    a href=(link(start, end)) { "between " (format::time(start)) " and " (format::time(end)) } "."
+                    "Late emails: " (format::number(run.emails)) " of " (format::number(self.late.values().sum::<u64>()))
+                    " were due "
+                    a href=(link(run.start, run.end)) {
+                        "between " (format::time(run.start)) " and " (format::time(run.end))
+                    }
+                    "."
                 }
             }
         }
+    }
+
+    /// The first minute that is not drawn. A copy that was sent days later would otherwise squeeze the period.
+    fn end(&self) -> i64 {
+        self.due.map_or(i64::MAX, |(first, last)| last + (last - first).max(MIN_AFTERMATH_MINUTES))
+    }
+
+    /// Most likely, this is the outage. An email that has failed at another time does not move it.
+    fn largest_late_run(&self) -> Option<LateRun> {
+        let minutes = Vec::from_iter(&self.late);
+        let runs = minutes.chunk_by(|(one, _), (next, _)| *next - *one <= MAX_GAP_MINUTES).filter_map(|run| {
+            let emails = run.iter().map(|(_, count)| *count).sum();
+            Some(LateRun { start: time_of(*run.first()?.0), end: time_of(run.last()?.0 + 1), emails })
+        });
+        runs.max_by_key(|run| run.emails)
     }
 
     fn chart(
@@ -65,7 +104,8 @@ impl Timeline {
         zone: &Zone,
         link: &impl Fn(OffsetDateTime, OffsetDateTime) -> String,
     ) -> Option<Html> {
-        let minutes = self.by_provider.values().chain([&self.late]).flat_map(Minutes::keys).copied();
+        let minutes = self.by_provider.values().chain([&self.late]).flat_map(|all| all.range(..self.end()));
+        let minutes = minutes.map(|(minute, _)| *minute);
         let span = minutes.clone().max()? - minutes.clone().min()?;
         let step = STEPS.into_iter().find(|step| span <= step * MAX_BARS).unwrap_or(DAY_MINUTES);
         // Days begin at the zone's midnight, so their axis goes by its clocks. The script converts the labels of any other.
@@ -79,7 +119,9 @@ impl Timeline {
         let bars = ((last - start) / step) as usize + 2;
         let to_bars = |minutes: &Minutes| {
             let mut values = vec![0; bars];
-            minutes.iter().for_each(|(minute, count)| values[((on_clock(*minute) - start) / step) as usize] += count);
+            for (minute, count) in minutes.range(..self.end()) {
+                values[((on_clock(*minute) - start) / step) as usize] += count;
+            }
             values
         };
         let edge = |index: usize| zone.instant(time_of(start + step * index as i64));
@@ -111,6 +153,21 @@ mod tests {
     use time::macros::datetime;
 
     use super::*;
+
+    #[test]
+    fn neither_a_stray_failure_nor_a_later_copy_hides_an_outage() {
+        let noon = minute_of(datetime!(2026-10-01 12:00 UTC));
+        let timeline = Timeline {
+            by_provider: [(ProviderName::new("primary"), [(noon + 53, 30), (noon + 3 * DAY_MINUTES, 1)].into())].into(),
+            late: [(noon - 50, 1), (noon + 10, 10), (noon + 20, 10), (noon + 35, 10), (noon + 90, 2)].into(),
+            due: Some((noon - 50, noon + 90)),
+        };
+        let link = |start: OffsetDateTime, end: OffsetDateTime| format!("{}+{}", start.time(), (end - start));
+        let markup = timeline.render(&[], &Zone::default(), link).into_string();
+        for part in [r#"30 of 33 were due <a href="12:10:00.0+26m""#, "1 min per bar", "end of the chart: 1."] {
+            assert!(markup.contains(part), "{part} is not in {markup}");
+        }
+    }
 
     #[test]
     fn the_bar_of_a_day_follows_the_zone_and_leads_to_that_day() {

@@ -191,7 +191,7 @@ async fn a_provider_is_drawn_when_it_took_an_email_and_a_late_email_when_it_was_
 
     let visitor = Visitor::signed_in(&system.app, KEY).await;
     let page = visitor.get("report").await;
-    page.assert(200, "The late emails were due between");
+    page.assert(200, "Late emails: 1 of 1 were due between");
     // Each bar has its link, and then its figures.
     let bars = Vec::from_iter(page.body.split("<a href=\"").filter_map(|part| part.split_once("</title></rect></a>")));
     let counted = Vec::from_iter(bars.iter().map(|(bar, _)| bar.split_once('\n').unwrap().1));
@@ -261,7 +261,7 @@ async fn an_operator_finds_the_outage_on_a_phone() {
     browser.press("Show").await;
     check_page(&browser).await;
     browser.sees_in("nav [aria-current=true]", "3 hours").await;
-    browser.sees("The late emails were due between").await;
+    browser.sees("were due between").await;
     browser.press_near("(none)", "2").await;
     browser.sees("Group of a report: provider=").await;
     assert_eq!(browser.texts("tbody tr").await.len(), 2);

@@ -56,10 +56,11 @@ const fn list<T>(name: &'static str, entries: Entries) -> List {
 }
 
 /// Every repeated field of every request.
-const LISTS: [List; 16] = [
+const LISTS: [List; 17] = [
     list::<pb::SendEmailRequest>("postrider.v1.SendEmailBatchRequest.requests", Entries::Requests),
     list::<String>("postrider.v1.BatchGetStatusRequest.message_ids", Entries::MessageIds),
     list::<String>("postrider.v1.MessageIds.message_ids", Entries::MessageIds),
+    list::<String>("postrider.v1.ResendMessagesRequest.message_ids", Entries::MessageIds),
     list::<i32>("postrider.v1.MessageFilter.statuses", Entries::Statuses),
     list::<i32>("postrider.v1.MessageFilter.results", Entries::Statuses),
     list::<String>("postrider.v1.RemoveSuppressionsRequest.addresses", Entries::Addresses),
