@@ -941,6 +941,7 @@ COMMENT ON FUNCTION postrider.record_restore() IS 'Gives each held message an un
 
 CREATE FUNCTION postrider.send_at_of(wanted uuid) RETURNS timestamp with time zone
     LANGUAGE plpgsql STABLE
+    SET plan_cache_mode TO 'force_custom_plan'
     AS $$
 begin
     return (select send_at from message where id = wanted);

@@ -108,7 +108,7 @@ pub(super) struct Cancel {
     #[arg(long, value_name = "KEY", value_parser = NonEmptyStringValueParser::new())]
     #[arg(conflicts_with_all = ["message_ids", "all"])]
     idempotency_key: Option<String>,
-    /// Every message that is not finished. If some are scheduled, add --scheduled.
+    /// Every unfinished message. Add --scheduled if some are.
     #[arg(long)]
     all: bool,
     #[command(flatten)]

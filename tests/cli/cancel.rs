@@ -91,7 +91,8 @@ async fn a_profile_on_the_command_line_beats_the_address_in_a_variable() {
         send(program, &["--send-at", &tomorrow]).await;
     }
 
-    let output = production.run(["cancel", "--all", "--profiles", "profiles.toml", "--profile", "staging"]).await;
+    let output =
+        production.run("cancel --all --scheduled included --profiles profiles.toml --profile staging".split(' ')).await;
     assert_eq!([production.database().count("pending").await, staging.database().count("pending").await], [1, 0]);
     assert_eq!((output.code, output.err.as_str()), (0, ""), "{output:?}");
     tokio::join!(production.stop(), staging.stop());
@@ -149,12 +150,13 @@ async fn all_matching_messages_are_canceled_in_one_call() {
     for wrong in [&["cancel"][..], &["cancel", "--dry-run"], &["cancel", "--all", &ids[0]]] {
         assert_eq!(program.run(wrong).await.code, 2, "{wrong:?}");
     }
-    assert_eq!(program.run(["cancel", "--all", "--dry-run"]).await.expect_success(), "3 would be canceled\n");
+    let all = ["cancel", "--all", "--scheduled=included"];
+    assert_eq!(program.run([&all[..], &["--dry-run"]].concat()).await.expect_success(), "3 would be canceled\n");
     assert_eq!(program.run(["cancel", "--dry-run", &ids[0]]).await.expect_success(), "1 would be canceled\n");
     assert_eq!(program.run(["cancel", "--tag", "one"]).await.expect_success(), "2 were canceled\n");
     assert_eq!(program.run(["cancel", "--since", later]).await.expect_success(), "0 were canceled\n");
     assert_eq!(program.run(["cancel", "--status", "success_sent"]).await.expect_success(), "0 were canceled\n");
-    let output = program.run(["cancel", "--all", "--output=json"]).await;
+    let output = program.run([&all[..], &["--output=json"]].concat()).await;
     let told: Value = serde_json::from_str(output.expect_success()).expect("JSON");
     assert_eq!(told, json!({"count": 1, "may_have_been_sent": 0, "dry_run": false}));
     program.stop().await;

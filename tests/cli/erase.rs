@@ -132,7 +132,7 @@ async fn erase_takes_filters_or_ids() {
     assert_eq!(program.run(["erase", "--tag", "customer-1"]).await.expect_success(), "1 was erased\n");
 
     let everything = program.run(["erase", "--scheduled", "included"]).await;
-    assert!(everything.code == 5 && everything.err.contains("would erase every message"), "{everything:?}");
+    assert!(everything.code == 5 && everything.err.contains("has no condition"), "{everything:?}");
     assert_eq!(program.database().count("message where content <> ''").await, 2);
     assert_eq!(program.run(["erase", &others[0], &others[1]]).await.expect_success(), "2 were erased\n");
     assert_eq!(program.database().columns_containing("anna@example.com").await, [""; 0]);

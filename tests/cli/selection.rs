@@ -112,14 +112,20 @@ async fn the_caller_can_still_be_named_beside_a_filter() {
     }
     assert_eq!(program.run(["cancel", "--client", "news", &own]).await.expect_success(), format!("{own}  CANCELED\n"));
     assert_eq!(
-        program.run(["cancel", "--client", "ops", "--of-client", "news"]).await.expect_success(),
+        program
+            .run(["cancel", "--client", "ops", "--of-client", "news", "--scheduled=included"])
+            .await
+            .expect_success(),
         "1 was canceled\n"
     );
 
     program.workspace.write("profiles.toml", "[default]\nclient_id = \"news\"\n");
-    let of_profile = program.run(["cancel", "--all", "--dry-run", "--profiles", "profiles.toml"]).await;
+    let of_profile =
+        program.run(["cancel", "--all", "--scheduled=included", "--dry-run", "--profiles", "profiles.toml"]).await;
     assert_eq!(of_profile.expect_success(), "2 would be canceled\n");
-    for (line, result) in [("cancel --all", "2 were canceled\n"), ("suppressions add ada@example.org", "added\n")] {
+    for (line, result) in
+        [("cancel --all --scheduled=included", "2 were canceled\n"), ("suppressions add ada@example.org", "added\n")]
+    {
         let mut command = program.postrider(line.split(' '));
         command.env("POSTRIDER_CLIENT", "news");
         assert_eq!(run(command).await.expect_success(), result);

@@ -51,7 +51,7 @@ async fn a_message_is_shown_as_text_and_as_json() {
     let recipient = json!({
         "address": "anna@example.com", "state": "ACCEPTED", "outcome": "ACCEPTED", "provider": "gateway", "code": "200",
         "detail": told["recipients"][0]["detail"], "delivery": null,
-        "result": "SENT", "reason": null, "deciding_copy": null,
+        "result": "SENT", "reason": null, "not_arrived_reason": null, "deciding_copy": null,
     });
     assert_eq!(told["recipients"], json!([recipient]));
 

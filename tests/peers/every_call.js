@@ -151,7 +151,7 @@ async function main() {
   assert.equal((await operators.MarkRefusedEmailsSeen({ client: "nobody" })).count, 0);
   assert.deepEqual((await operators.ListFailedWebhooks({})).webhooks, []);
   assert.equal((await operators.RetryWebhooks({ client: "shop" })).count, 0);
-  assert.equal((await operators.ConfirmMessages({ selection: { filter: {} }, dry_run: true })).count, 0);
+  assert.equal((await operators.ConfirmMessages({ selection: { filter: { tag: "x" } }, dry_run: true })).count, 0);
   assert.equal((await operators.ReleaseRestoredMessages({})).count, 0);
 
   const refused = (code, reason, fields = []) => ({ code, reason, fields });

@@ -93,7 +93,7 @@ async function manageProviders(call) {
   assert.equal((await call("MarkRefusedEmailsSeen", { client: "nobody" })).count, "0");
   assert.deepEqual((await call("ListFailedWebhooks", {})).webhooks, []);
   assert.equal((await call("RetryWebhooks", { client: "shop" })).count, "0");
-  assert.equal((await call("ConfirmMessages", { selection: { filter: {} }, dryRun: true })).count, "0");
+  assert.equal((await call("ConfirmMessages", { selection: { filter: { tag: "x" } }, dryRun: true })).count, "0");
   assert.equal((await call("ReleaseRestoredMessages", {})).count, "0");
 }
 

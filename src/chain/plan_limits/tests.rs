@@ -71,8 +71,8 @@ async fn a_code_asks_for_the_reserve_and_a_reminder_that_expires_as_soon_does_no
     let now = OffsetDateTime::now_utc();
     for (accepted_at, is_awaited) in [(now, true), (now - Duration::DAY, false)] {
         let limited = Limited::new(&[], MockAttemptLog::default());
-        limited.set_count(10);
-        let mut offer = offer_of(Message { accepted_at, scheduled_for: Some(now), ..message(1) });
+        limited.set_count(8);
+        let mut offer = offer_of(Message { accepted_at, scheduled_for: Some(now), ..message(3) });
         offer.times.expire_at = Some(now + Duration::minutes(30));
         let round = limited.test.send(offer.with_log(limited.log.clone())).await;
         assert_eq!(round.block_reason.unwrap().limit_demand.unwrap().is_awaited, is_awaited);

@@ -40,9 +40,9 @@ async fn a_message_canceled_while_it_waits_for_a_provider_is_not_sent() {
     }
     gateway.set_fault(Fault::None).unwrap();
     let told = app.wait_for(&second, Status::Canceled).await;
-    assert_eq!(history(&told), ["CANCELED"]);
+    assert_eq!(history(&told), ["CANCELED"; 2], "the request, and the end");
     let told = app.wait_for(&first, Status::SuccessSent).await;
-    assert_eq!(history(&told), ["1 ATTEMPT gateway ACCEPTED"], "it was under way");
+    assert_eq!(history(&told), ["CANCELED", "1 ATTEMPT gateway ACCEPTED"], "it was under way");
     assert_eq!(gateway.inbox().count(), 1);
     app.finish().await;
 }
@@ -102,7 +102,7 @@ async fn no_other_provider_is_asked_after_a_cancellation() {
     }
     may_answer.notify_one();
     let told = app.wait_for(&id, Status::Canceled).await;
-    assert_eq!(history(&told), ["1 ATTEMPT primary UNAVAILABLE", "CANCELED"]);
+    assert_eq!(history(&told), ["CANCELED", "1 ATTEMPT primary UNAVAILABLE", "CANCELED"]);
     assert_eq!(backup.inbox().count(), 0);
     assert_eq!(app.cancel(&id).await.status(), Status::Canceled);
     app.finish().await;

@@ -19,7 +19,7 @@ use std::{
 use postrider_config::LimitPeriod;
 use postrider_email::{
     delivery::{OutcomeClass, Status},
-    message::UnknownOutcome,
+    message::{Priority, UnknownOutcome},
 };
 
 use super::{
@@ -465,9 +465,12 @@ impl<'a> Case<'a> {
             return None;
         }
         // An ordinary email still goes to a provider that fails quickly, and waits for its turn if that has begun to hang.
+        // An expiry does not bring an email ahead of such emails in its lane.
         let provider = &self.history.providers[0];
         let is_new = provider.fault_at(at).is_some_and(|(_, during)| at < during.start + 90 * SECOND);
-        if provider.incidents.len() > 1 && is_new && !self.email.is_urgent() {
+        let is_claimed_late = self.fate.claims.first().is_some_and(|claim| claim.at > at + SECOND);
+        let waits_in_lane = self.email.priority != Priority::High && is_claimed_late;
+        if provider.incidents.len() > 1 && is_new && (!self.email.is_urgent() || waits_in_lane) {
             return None;
         }
         // Where a check passes and emails fail, only an email can show a recovery.

@@ -151,7 +151,7 @@ async fn a_mailing_is_canceled_by_its_subject_without_the_invoices() {
     assert_eq!((system.app.database.count("pending").await, system.primary.inbox().count()), (0, 2));
     system.assert_lists("postrider list --subject invoice", &invoices).await;
     let resend = system.run("postrider resend --subject invoice --dry-run").await;
-    assert!(resend.expect_success().starts_with("2 would be sent again") && resend.err.contains("Your invoice"));
+    assert!(resend.expect_success().starts_with("2 would be sent again") && resend.out.contains("Your invoice"));
     system.app.finish().await;
 }
 

@@ -88,7 +88,8 @@ async fn each_kind_comes_by_stream_and_webhook_and_names_refused_and_suppressed_
         let (status, message, body) = (event.status.unwrap(), app.status(&id).await, posted.json());
         assert_eq!((&event.message_id, event.delivery, status.kind()), (&id, None, kind));
         // An event has no result.
-        let without_result = |recipient| RecipientStatus { result: 0, reason: String::new(), ..recipient };
+        let without_result =
+            |recipient| RecipientStatus { result: 0, reason: String::new(), not_arrived_reason: 0, ..recipient };
         let recipients = Vec::from_iter(message.recipients.into_iter().map(without_result));
         assert_eq!((status.status, &status.recipients), (message.status, &recipients));
         assert_eq!((id_of(&posted), &body["type"]), (event.event_id, &json!(name)));

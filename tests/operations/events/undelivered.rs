@@ -76,7 +76,7 @@ async fn silence_counts_only_where_it_speaks_against_the_provider() {
 
     let statements = StatementCounter::start();
     reading.read().await;
-    assert!(statements.take() <= 5, "three statements and two commits");
+    assert!(statements.take() <= 7, "four statements and three commits");
     let names = ["held", "one", "two", "later", "delivered", "unknown", "deferred", "full", "recent"];
     let remembered = names.into_iter().filter(|name| reading.has("east", &format!("{name}@a.example")));
     assert_eq!(Vec::from_iter(remembered), ["held", "one", "deferred"]);

@@ -110,7 +110,7 @@ async fn the_preview_has_the_subjects_of_only_those_emails_that_it_would_copy() 
     shop.report_deliveries(&ids[1]).await;
     let command = shop.run("resend --provider first --dry-run").await;
     assert!(command.out.starts_with("1 would"), "{command:?}");
-    for preview in [command.err, shop.console.get("resend-all?provider=first").await.text()] {
+    for preview in [command.out, shop.console.get("resend-all?provider=first").await.text()] {
         assert!(preview.contains("Invoice"), "{preview}");
         assert!(!preview.contains("Reminder") && !preview.contains("Your code"), "{preview}");
     }

@@ -209,7 +209,7 @@ async fn a_sent_email_with_a_bcc_shows_its_copy_and_its_customer() {
 }
 
 #[tokio::test]
-async fn a_copy_to_one_recipient_warns_that_it_does_not_replace_another() {
+async fn a_copy_to_one_recipient_cannot_replace_another() {
     let shop = Box::pin(Shop::start(Kind::Relay, None, |setup| setup)).await;
     let id = Box::pin(bring_about(&shop, 0, Further::Bcc, Fate::Bounced)).await;
     let resend = format!("resend {id} --to {ARCHIVE} --in-place-of");
@@ -217,8 +217,8 @@ async fn a_copy_to_one_recipient_warns_that_it_does_not_replace_another() {
     to_itself.expect_success();
     assert!(!to_itself.err.contains("does not count"), "{}", to_itself.err);
     for option in [" --dry-run", ""] {
-        let warnings = shop.run(&format!("{resend} {}{option}", customer(0))).await.err;
-        assert!(warnings.contains(&format!("does not count for {}", customer(0))), "{warnings}");
+        let refused = shop.run(&format!("{resend} {}{option}", customer(0))).await;
+        assert!(refused.code == 5 && refused.err.contains("cannot be corrected to another recipient"), "{refused:?}");
     }
     shop.wait_until_idle().await;
     assert!(tab(&shop, "Not arrived").await.contains(&customer(0)));

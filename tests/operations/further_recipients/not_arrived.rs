@@ -132,7 +132,7 @@ async fn unsent_and_bounced_emails_are_one_list_until_copies_replace_them() {
 async fn a_canceled_email_has_a_step() {
     let shop = shop().await;
     let id = deferred(&shop).await;
-    shop.app.cancel(&id).await;
+    shop.run(&format!("cancel {id}")).await.expect_success();
     Box::pin(take_step(shop, &id, "it was canceled")).await;
 }
 
@@ -218,7 +218,7 @@ async fn only_the_application_can_replace_a_canceled_sensitive_email() {
     shop.first.set_refusal(Some(GREYLISTED));
     let id = shop.app.send(SendEmailRequest { sensitive: true, ..invoice(0, Further::Nobody) }).await;
     shop.app.wait_for(&id, Status::RequiredResend).await;
-    shop.app.cancel(&id).await;
+    shop.run(&format!("cancel {id}")).await.expect_success();
     shop.console.get(PREVIEW).await.assert(200, "Have the application send another email.");
     assert!(shop.run(RESEND).await.out.ends_with("    have the application send another email\n"));
     shop.app.finish().await;

@@ -84,12 +84,17 @@ async fn a_filter_by_subject_says_how_many_subjects_it_could_not_compare() {
     }
 
     let note = |count| format!("out {count} messages with a hidden or masked subject");
-    for (line, count) in [("list", 4), ("list --status pending", 3), ("cancel --dry-run", 3), ("erase --dry-run", 4)] {
+    for (line, count) in [
+        ("list", 4),
+        ("list --status pending", 3),
+        ("cancel --dry-run --scheduled included", 3),
+        ("erase --dry-run", 4),
+    ] {
         let output = shop.run(&format!("{line} --subject reminder")).await;
         assert!(output.err.contains(&note(count)) && !output.out.contains("KXWQPZ"), "{line}: {output:?}");
     }
     shop.console.get("messages?subject=reminder").await.assert(200, &note(4));
-    shop.console.get("cancel?all=1&subject=reminder").await.assert(200, &note(3));
+    shop.console.get("cancel?all=1&subject=reminder&scheduled=INCLUDED").await.assert(200, &note(3));
 
     // Each is counted on one page only.
     let mut operator = OperatorServiceClient::new(shop.app.channel());

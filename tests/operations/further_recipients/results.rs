@@ -33,7 +33,10 @@ async fn assert_result(shop: &Shop, id: &str, expected: EmailResult) {
     assert_eq!(status.result(), expected, "{status:#?}");
     assert_eq!(batch.messages, slice::from_ref(&status));
     assert_eq!(shop.app.watch(id).await, [status]);
-    assert_eq!(shop.app.cancel(id).await.result(), expected);
+    // A cancellation would end the wait for a copy.
+    if expected != EmailResult::Pending {
+        assert_eq!(shop.app.cancel(id).await.result(), expected);
+    }
 }
 
 /// Sends a copy, and returns its ID.
@@ -176,8 +179,9 @@ async fn a_refused_invoice_is_sent_by_a_copy_to_the_customer_but_not_by_an_extra
     resend(&shop, &id, "--to support@shop.example --extra").await;
     assert_eq!(shop.app.status(&id).await.result(), EmailResult::NotArrived);
     let printed = shop.run(&format!("status {id}")).await.out;
-    for text in [printed, page(&shop, &id).await, shop.console.get(&format!("resend?id={id}")).await.text()] {
-        assert!(!text.contains("sent again") && !text.contains("support@shop.example"), "{text}");
+    assert!(!printed.contains("sent again") && !printed.contains("support@shop.example"), "{printed}");
+    for text in [page(&shop, &id).await, shop.console.get(&format!("resend?id={id}")).await.text()] {
+        assert!(text.contains("support@shop.example, an extra copy"), "{text}");
     }
     let preview = shop.run(&format!("resend {id} --dry-run")).await;
     assert!(!format!("{preview:?}").contains("sent again before"), "{preview:?}");

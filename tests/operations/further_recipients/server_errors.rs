@@ -202,8 +202,8 @@ async fn assert_has_not_arrived_after(kind: Kind, fault: &str, ends: &[End]) {
 
         shop.run(&format!("{RESEND} {} --yes", end.filter())).await.expect_success();
         shop.wait_until_idle().await;
-        let gets_copy = end.status() != Status::Expired;
-        assert_eq!(shop.received_by(&customer(0)), usize::from(gets_copy), "{end:?}");
+        // The others have expired, or their application has canceled them.
+        assert_eq!(shop.received_by(&customer(0)), usize::from(has_failed), "{end:?}");
         shop.app.finish().await;
     }
 }

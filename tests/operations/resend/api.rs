@@ -168,7 +168,8 @@ async fn a_failed_message_is_canceled_if_the_copy_takes_its_place() {
             !is_canceled
         );
         system.received(&resent.message_id).await;
-        let all = RetryMessagesRequest { dry_run: true, ..retry(Selection::Filter(MessageFilter::default())) };
+        let of_client = MessageFilter { client: "default".into(), ..Default::default() };
+        let all = RetryMessagesRequest { dry_run: true, ..retry(Selection::Filter(of_client)) };
         assert_eq!(
             operator(&system.app).retry_messages(all).await.unwrap().into_inner().count,
             u64::from(!is_canceled)

@@ -117,7 +117,8 @@ async fn each_recipient_that_was_hit_gets_one_copy_through_another_provider() {
     // This filter also matches the two copies, which are not counted, and the recipient that has the email.
     assert_eq!(resend_all(app, of_the_client()).await, [0, 1, 0, 0, 0, 0]);
     for (to, dry_run) in [("", true), ("", false), (BOB, false), (OTHER, false)] {
-        assert_refused(resend(app, "", ResendMessageRequest { dry_run, ..again(&first, to) }).await, HAS_A_COPY);
+        let request = ResendMessageRequest { dry_run, in_place_of: String::new(), ..again(&first, to) };
+        assert_refused(resend(app, "", request).await, HAS_A_COPY);
     }
     assert_eq!(arrived(&system, &backup).await, [BOB, HIDDEN, OTHER]);
     assert_eq!((system.relay.inbox().count(), app.status(&first).await.copies.len()), (1, 2));
@@ -346,7 +347,8 @@ async fn the_command_counts_sends_and_continues_after_the_quota_was_used_up() {
     assert!(refused.code == 5 && refused.err.contains("scope operate"), "{refused:?}");
 
     let planned = run_as(&app, "operate", &format!("{line} --dry-run")).await;
-    assert!(planned.out == "3 would be sent again\n" && planned.err.contains("may still deliver"), "{planned:?}");
+    assert!(planned.out.starts_with("3 would be sent again\n") && planned.out.lines().count() == 4, "{planned:?}");
+    assert!(planned.err.contains("may still deliver"), "{planned:?}");
     let started = run_as(&app, "operate", line).await;
     assert_eq!(started.out, "1 will be sent again\n2 skipped: other reasons\n", "{started:?}");
     assert!(started.err.contains("has used up its quota"), "{started:?}");

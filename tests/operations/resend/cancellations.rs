@@ -13,6 +13,8 @@ use postrider_test_support::{
 
 use super::{ADA, BOB, System, again, assert_refused, described, operator, resend, with_key};
 
+const NO_CONDITION: &str = "INVALID_REQUEST: the request is invalid: selection.filter: has no condition";
+
 fn for_concert(address: &str) -> pb::SendEmailRequest {
     let mut request = pb::SendEmailRequest { idempotency_key: String::new(), ..email_to(address) };
     request.email.as_mut().unwrap().tags = vec!["concert".into()];
@@ -116,16 +118,18 @@ async fn a_clients_filter_needs_a_condition_cancels_finished_emails_too_and_is_a
     for (key, filter) in
         [("default", &empty), ("default", &of_client), ("default", &with_scheduled), ("operate", &empty)]
     {
-        assert_refused(cancel(key, filter.clone()).await, "INVALID_REQUEST: selection.filter has no condition");
+        assert_refused(cancel(key, filter.clone()).await, NO_CONDITION);
     }
-    assert_refused(cancel("operate", of_client).await, "INVALID_REQUEST: selection.filter.scheduled is needed");
+    assert_refused(
+        cancel("operate", of_client).await,
+        "INVALID_REQUEST: the request is invalid: selection.filter.scheduled: is needed",
+    );
     let selection = selecting(empty.clone());
     let mut as_operator = operator(&system.app);
     let retry = pb::RetryMessagesRequest { selection: selection.clone(), ..Default::default() };
     let confirm = pb::ConfirmMessagesRequest { selection: selection.clone(), ..Default::default() };
-    let no_condition = "INVALID_REQUEST: selection.filter has no condition";
-    assert_refused(as_operator.retry_messages(retry).await.map_err(described), no_condition);
-    assert_refused(as_operator.confirm_messages(confirm).await.map_err(described), no_condition);
+    assert_refused(as_operator.retry_messages(retry).await.map_err(described), NO_CONDITION);
+    assert_refused(as_operator.confirm_messages(confirm).await.map_err(described), NO_CONDITION);
     assert_eq!(system.count("audit_log").await, 0);
 
     assert_eq!(cancel("default", pb::MessageFilter { tag: "concert".into(), ..empty }).await, Ok(1));

@@ -56,7 +56,10 @@ async fn a_correction_to_another_recipient_is_refused() {
     let system = System::start().await;
     let id = system.sent(to_three()).await;
     let correction = ResendMessageRequest { in_place_of: ADA.into(), ..again(&id, BOB) };
-    assert_refused(resend(&system.app, "", correction).await, "INVALID_REQUEST: in_place_of cannot be corrected to");
+    assert_refused(
+        resend(&system.app, "", correction).await,
+        "INVALID_REQUEST: the request is invalid: in_place_of: cannot",
+    );
     assert_eq!(system.count("copy_link").await, 0);
     system.app.finish().await;
 }

@@ -38,6 +38,10 @@ fn cancel(filter: MessageFilter) -> pb::CancelMessagesRequest {
     pb::CancelMessagesRequest { selection: matching(filter), dry_run: false }
 }
 
+fn unsent() -> MessageFilter {
+    MessageFilter { statuses: vec![pb::Status::NotYetSent.into()], ..Default::default() }
+}
+
 fn pause(chain: &str) -> pb::SetLaneModeRequest {
     let priority = pb::Priority::Bulk.into();
     pb::SetLaneModeRequest { chain: chain.into(), priority, client: "shop".into(), paused: true }
@@ -190,12 +194,12 @@ async fn an_action_is_on_record_before_it_changes_anything() {
     let service = service().await;
     send(&service, request()).await;
     let (mut operator, lock) = (operator(&service).await, service.hold_commits().await);
-    let call = tokio::spawn(async move { operator.cancel_messages(cancel(MessageFilter::default())).await });
+    let call = tokio::spawn(async move { operator.cancel_messages(cancel(unsent())).await });
     service.commit_held().await;
-    assert_eq!(lines(&service.database).await, ["CANCEL_MESSAGES | all messages | - | -"]);
+    assert_eq!(lines(&service.database).await, ["CANCEL_MESSAGES | messages: status NOT_YET_SENT | - | -"]);
     lock.rollback().await.unwrap();
     call.await.unwrap().unwrap();
-    assert_eq!(lines(&service.database).await, ["CANCEL_MESSAGES | all messages | - | 1 canceled"]);
+    assert_eq!(lines(&service.database).await, ["CANCEL_MESSAGES | messages: status NOT_YET_SENT | - | 1 canceled"]);
 }
 
 #[tokio::test]
@@ -292,7 +296,7 @@ async fn an_erasure_removes_the_address_from_earlier_entries() {
 async fn further_pages_of_an_erasure_that_find_nothing_leave_no_entry() {
     let service = service().await;
     let (id, mut operator) = (send(&service, request()).await, operator(&service).await);
-    operator.cancel_messages(cancel(MessageFilter::default())).await.unwrap();
+    operator.cancel_messages(cancel(unsent())).await.unwrap();
     let first = pb::EraseMessagesRequest { page_size: 1, ..erase("ada@example.com") };
     let page_token = operator.erase_messages(first.clone()).await.unwrap().into_inner().next_page_token;
     assert_ne!(page_token, "");

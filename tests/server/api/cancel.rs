@@ -64,7 +64,7 @@ async fn the_response_says_whether_the_email_may_have_been_sent() {
     let claimed = claim(&service.database.outbox, 1).await;
     assert_eq!(claimed.len(), 1);
     assert_eq!(cancel(&service, &taken).await, (Status::InProcess, true));
-    assert_eq!(told(&service, &taken).await, (Status::InProcess, vec![]));
+    assert_eq!(told(&service, &taken).await, (Status::InProcess, vec![EventKind::Canceled]));
 
     let cases = [
         (OutcomeClass::Unavailable, (Status::Canceled, false)),

@@ -389,7 +389,8 @@ impl Outbox {
         let deciding = rows.into_iter().flat_map(|row| row.deciding_messages).map(|message| message.message_id);
         let named = pb::MessageIds { message_ids: deciding.collect() };
         let mut previews = Vec::new();
-        for selected in [Selection::Ids(named), Selection::Filter(filter.clone())] {
+        let with_scheduled = MessageFilter { scheduled: pb::ScheduledFilter::Included.into(), ..filter.clone() };
+        for selected in [Selection::Ids(named), Selection::Filter(with_scheduled)] {
             let cancel = pb::CancelMessagesRequest { selection: selection(selected.clone()), dry_run: true };
             let retry =
                 pb::RetryMessagesRequest { selection: selection(selected), dry_run: true, ..Default::default() };
@@ -496,7 +497,7 @@ impl Outbox {
         }));
         let mut counts = Vec::new();
         for dry_run in [true, false] {
-            let selection = selection(Selection::Filter(MessageFilter::default()));
+            let selection = selection(Selection::Filter(super::selection::everything()));
             let request = pb::RetryMessagesRequest { selection, dry_run, ..Default::default() };
             counts.push(operator(&self.service).await.retry_messages(request).await.unwrap().into_inner());
         }

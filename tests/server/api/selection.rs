@@ -8,7 +8,7 @@ use postrider_email::{
 };
 use postrider_proto::v1::{
     CancelMessagesRequest, DeliveryFilter, EventCause, EventKind, GetStatusRequest, MessageFilter, MessageIds,
-    MessageSelection, RetryMessagesRequest, SendEmailRequest, Status, UnknownOutcomePolicy,
+    MessageSelection, RetryMessagesRequest, ScheduledFilter, SendEmailRequest, Status, UnknownOutcomePolicy,
     message_selection::Selection,
 };
 use postrider_test_support::{
@@ -29,6 +29,15 @@ pub fn ids(ids: &[&str]) -> Option<MessageSelection> {
 
 pub fn matching(filter: MessageFilter) -> Option<MessageSelection> {
     Some(MessageSelection { selection: Some(Selection::Filter(filter)) })
+}
+
+/// A filter that a change accepts, and that every message matches.
+pub fn everything() -> MessageFilter {
+    MessageFilter {
+        accepted_after: Some((SystemTime::UNIX_EPOCH + Duration::from_secs(1)).into()),
+        scheduled: ScheduledFilter::Included.into(),
+        ..Default::default()
+    }
 }
 
 /// Retries the selected messages, after a dry run that must report the same count.
@@ -219,7 +228,7 @@ async fn matching_messages_are_retried_and_dispatchers_are_notified() {
     assert_eq!(retry(&service, matching(exhausted), false).await, 1);
     assert_eq!(service.wake.take().now.len(), 1, "its lane");
     assert_eq!(retry(&service, matching(of("primary")), false).await, 1, "the one that was refused");
-    assert_eq!(retry(&service, matching(MessageFilter::default()), true).await, 1, "the one of unknown outcome");
+    assert_eq!(retry(&service, matching(everything()), true).await, 1, "the one of unknown outcome");
 }
 
 #[tokio::test]
@@ -231,9 +240,9 @@ async fn a_selection_larger_than_a_batch_is_retried_completely() {
     let moved = "insert into tally (day, status, n) select day_of(id), v.status, v.n from pending,
         (values ('NOT_YET_SENT'::status, -1), ('FAILED_RETRIES_EXHAUSTED'::status, 1)) as v (status, n)";
     service.database.execute(moved).await;
-    assert_eq!(retry(&service, matching(MessageFilter::default()), false).await, 1_010);
+    assert_eq!(retry(&service, matching(everything()), false).await, 1_010);
     assert_eq!(service.database.count("pending where status = 'NOT_YET_SENT'").await, 1_010);
-    assert_eq!(cancel(&service, matching(MessageFilter::default())).await, (1_010, 0));
+    assert_eq!(cancel(&service, matching(everything())).await, (1_010, 0));
 }
 
 #[tokio::test]
@@ -251,11 +260,7 @@ async fn unfinished_messages_are_canceled() {
         };
         assert_eq!(cancel(&service, ids(&[id])).await, expected, "{status:?}");
     }
-    assert_eq!(
-        cancel(&service, matching(MessageFilter::default())).await,
-        (1, 1),
-        "the claimed message is still claimed"
-    );
+    assert_eq!(cancel(&service, matching(everything())).await, (1, 1), "the claimed message is still claimed");
 }
 
 #[tokio::test]
@@ -333,7 +338,7 @@ async fn a_filter_is_counted_like_the_ids_of_its_messages() {
         (&one.unknown, "pending set cancel_requested = true where id", [0, 1, 6, 4]),
     ] {
         service.database.execute(&format!("update {change} = '{id}'")).await;
-        assert_eq!(dry_runs(&service, matching(any())).await, expected, "{change}");
+        assert_eq!(dry_runs(&service, matching(everything())).await, expected, "{change}");
         assert_eq!(dry_runs(&service, ids(&one.all().map(|(id, _)| id))).await, expected, "{change}");
     }
 }

@@ -225,7 +225,7 @@ async fn bad_input_is_named_and_changes_nothing() {
 async fn signing_out_removes_the_cookie_even_if_the_database_refuses() {
     let system = System::start().await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;
-    system.app.database.execute("drop table console_session").await;
+    system.app.database.execute("drop table console_session cascade").await;
     let answer = visitor.post("sign-out", "").await;
     let removal = "postrider-session=; HttpOnly; SameSite=Lax; Max-Age=0";
     assert!(answer.headers.get_all("set-cookie").iter().any(|cookie| cookie == removal), "{answer:?}");

@@ -79,7 +79,12 @@ async fn those_that_wait(db: &Database) -> Vec<Case> {
             Unknown,
             vec![Attempt, Canceled],
         ),
-        (after_round(db, held(), &[OutcomeClass::OutcomeUnknown], None).await, Unknown, Unknown, vec![Attempt]),
+        (
+            after_round(db, held(), &[OutcomeClass::OutcomeUnknown], None).await,
+            Unknown,
+            Unknown,
+            vec![Attempt, Canceled],
+        ),
     ]
 }
 
@@ -90,8 +95,8 @@ async fn those_that_are_finished(db: &Database) -> Vec<Case> {
     let late = after_round(db, Draft::default(), &[OutcomeClass::Unavailable], Some(Next::Finished(Late))).await;
     vec![
         (off, Off, Off, vec![Canceled]),
-        (late, Late, Late, vec![Attempt, Expired]),
-        (after_round(db, Draft::default(), &[OutcomeClass::Accepted], None).await, Sent, Sent, vec![Attempt]),
+        (late, Late, Late, vec![Attempt, Expired, Canceled]),
+        (after_round(db, Draft::default(), &[OutcomeClass::Accepted], None).await, Sent, Sent, vec![Attempt, Canceled]),
     ]
 }
 
@@ -174,7 +179,7 @@ async fn the_holder_of_a_canceled_message_asks_no_other_provider() {
     assert_eq!(renewed, [(claimed.lease, LeaseStatus::Held { cancel_requested: true })]);
     give_up(&db, &claimed).await;
     assert_eq!(cancel(&db, claimed.lease.id).await, Some(Status::Canceled));
-    assert_eq!(kinds(&db, claimed.lease.id).await, [Canceled]);
+    assert_eq!(kinds(&db, claimed.lease.id).await, [Canceled; 2], "the request, and the end");
     db.tally_is_exact().await;
 }
 
@@ -206,7 +211,7 @@ async fn a_concurrent_claim_and_cancel_agree_in_any_order() {
             }
             other => panic!("{other:?}"),
         }
-        assert_eq!(kinds(&db, id).await, [Canceled]);
+        assert_eq!(kinds(&db, id).await, vec![Canceled; 1 + claimed.len()]);
     }
     assert_eq!(claims + cancels, 60);
     db.tally_is_exact().await;
@@ -273,9 +278,9 @@ async fn many_messages_are_canceled_in_one_call_and_each_has_its_result() {
     let ids = [ours[1], theirs, ours[0], nobodys, ours[1], ours[2]];
     let off = Some(Status::Canceled);
     assert_eq!(db.outbox.cancel(&ids[2..3], Some(&client)).await.unwrap(), [off]);
-    assert_eq!(statements.take(), 5, "begin, lock, read, write, commit");
+    assert_eq!(statements.take(), 6, "begin, lock, read, write, commit, and a look for copies");
     assert_eq!(db.outbox.cancel(&ids, Some(&client)).await.unwrap(), [off, None, off, None, off, off]);
-    assert_eq!(statements.take(), 6, "the same for many, and one for their histories");
+    assert_eq!(statements.take(), 7, "the same for many, and one for their histories");
     assert_eq!(db.outbox.cancel(&[], None).await.unwrap(), []);
     let status = db.outbox.status(&[theirs], None).await.unwrap().remove(0).status;
     assert_eq!(status, Status::NotYetSent, "the message of another client is not canceled");

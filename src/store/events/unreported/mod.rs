@@ -145,8 +145,9 @@ impl ReportCheck {
         }
         let statement = || {
             sqlx::query!(
-                "update report_check set sent_until = $2 where provider = $1 and sent_until < $2",
+                "update report_check set sent_until = $3 where provider = $1 and sent_until = $2 and sent_until < $3",
                 provider,
+                since,
                 until
             )
         };

@@ -39,7 +39,7 @@ async fn a_canceled_email_is_unknown_unless_its_time_is_still_ahead() {
     let by_application = process.cancel(&ids[0]).await;
     assert_eq!((by_application.status(), by_application.may_have_been_sent), (Status::FailedOutcomeUnknown, true));
 
-    let canceled = command(&process, "postrider cancel --all").await;
+    let canceled = command(&process, "postrider cancel --all --scheduled included").await;
     assert_eq!(canceled.expect_success(), "3 were canceled; 2 of them may have been sent\n");
     let statuses = process.wait_for_all(&ids, Status::Canceled).await;
     let results = Vec::from_iter(statuses.iter().map(|status| status.result()));
