@@ -194,6 +194,8 @@ pub(crate) struct AttemptFacts {
     pub(crate) is_throttled: bool,
     /// Whether the email waits out a throttle, rather than go on to the next provider.
     pub(crate) waits: bool,
+    /// Whether the call could be [cut](cut_after). Another call there would get that whole time again.
+    pub(crate) may_be_cut: bool,
 }
 
 /// The next step of a round. Providers are named by their index among the candidates.
@@ -378,7 +380,8 @@ pub(crate) fn next_step(candidates: &[Candidate], situation: &RoundSituation<'_>
 }
 
 /// Whether the round asks the provider of an attempt again.
-pub(crate) fn turn_after(attempt: &Attempt, AttemptFacts { earlier, is_throttled, waits }: AttemptFacts) -> Turn {
+pub(crate) fn turn_after(attempt: &Attempt, facts: AttemptFacts) -> Turn {
+    let AttemptFacts { earlier, is_throttled, waits, may_be_cut } = facts;
     // This cannot loop forever: each such retry follows the final rejection of at least one recipient.
     if attempt.has_class(OutcomeClass::RecipientRejected)
         && attempt.outcome.verdicts.iter().any(|(_, verdict)| verdict.is_declined_with_another())
@@ -389,7 +392,7 @@ pub(crate) fn turn_after(attempt: &Attempt, AttemptFacts { earlier, is_throttled
     match attempt.outcome.signal {
         // After a 503, for example, the email goes on to the next provider.
         ProviderSignal::Failing { .. } => Turn::Over,
-        ProviderSignal::Cooldown { retry_after: Some(_) } if is_throttled => Turn::Open,
+        ProviderSignal::Cooldown { retry_after: Some(_) } if is_throttled && !may_be_cut => Turn::Open,
         ProviderSignal::Cooldown { .. } if is_throttled => after_throttle,
         // Each refusal lowers the limit by about one connection, so a burst can meet several before it fits.
         ProviderSignal::ConnectionLimit { others: 1.. } if waits && earlier + 1 < MAX_ATTEMPTS_WHILE_THROTTLED => {

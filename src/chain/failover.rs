@@ -358,6 +358,11 @@ impl FailoverRound {
             Some((Ok(permits), index, failover_timeouts, _slot)) => {
                 let position = candidates[index].position;
                 let cut_after = self.cut_after(position);
+                let planned = cut_after.and_then(|_| decision::cut_after(candidates, index, &self.situation()));
+                // The provider has turned out to be slow while the code queued. It is no probe, so it chooses again.
+                if planned.is_some() && planned < cut_after {
+                    return;
+                }
                 self.record_providers_before(candidates, index);
                 self.attempt(position, permits, failover_timeouts, cut_after).await;
             }
@@ -448,7 +453,7 @@ impl FailoverRound {
         // database can name only one provider that may have the message. A code needs none named, since it does not
         // wait for a confirmation.
         let awaits_confirmation = attempt.has_class(OutcomeClass::OutcomeUnknown) && cut_after.is_none();
-        self.add_attempt(position, attempt);
+        self.add_attempt(position, attempt, cut_after.is_some());
         if awaits_confirmation {
             self.offered.clear();
         }
@@ -487,7 +492,7 @@ impl FailoverRound {
     }
 
     /// Records an attempt, which recipients are left, and whether its provider is asked again.
-    fn add_attempt(&mut self, position: usize, mut attempt: Attempt) {
+    fn add_attempt(&mut self, position: usize, mut attempt: Attempt, may_be_cut: bool) {
         let provider = self.providers[position].provider.clone();
         let verdicts = &attempt.outcome.verdicts;
         let open = attempt.outcome.recipients_with(|verdict| !verdict.class.is_final()).collect();
@@ -497,7 +502,8 @@ impl FailoverRound {
         let is_throttled = attempt.has_class(OutcomeClass::Throttled)
             && earlier + 1 < decision::MAX_ATTEMPTS_WHILE_THROTTLED
             && provider.health.read(|health| health.throttle().is_brief(&attempt.outcome, Instant::now()));
-        let facts = AttemptFacts { earlier, is_throttled, waits: self.waits_out_throttle(&provider, &attempt) };
+        let waits = self.waits_out_throttle(&provider, &attempt);
+        let facts = AttemptFacts { earlier, is_throttled, waits, may_be_cut };
         let progress = &mut self.providers[position];
         progress.turn = decision::turn_after(&attempt, facts);
         progress.has_failed |= verdicts.iter().any(|(_, verdict)| verdict.class.is_provider_failure());

@@ -177,12 +177,12 @@ async fn a_terminal_shows_the_count_for_each_client_and_asks() {
 
     schedule(&program, "news").await;
     schedule(&program, "billing").await;
-    let both = answering(&program, "cancel --status not_yet_sent", "no").await;
+    let both = answering(&program, "cancel --status not_yet_sent --scheduled included", "no").await;
     assert!(both.out.contains("billing  1\r\nnews     1\r\n"), "{both:?}");
-    let piped = answering(&program, "cancel --all | cat", "no").await;
+    let piped = answering(&program, "cancel --all --scheduled included | cat", "no").await;
     assert!(piped.out.contains("[y/N]") && piped.out.contains("nothing was changed"), "{piped:?}");
-    for line in ["cancel --of-client news --yes", "cancel --of-client billing </dev/null"] {
-        let output = run(with_a_terminal(&program, line, &[])).await;
+    for line in ["--of-client news --yes", "--of-client billing </dev/null"] {
+        let output = run(with_a_terminal(&program, &format!("cancel --scheduled included {line}"), &[])).await;
         assert!(output.expect_success().contains("1 was canceled") && !output.out.contains("[y/N]"), "{output:?}");
     }
     program.stop().await;

@@ -215,3 +215,23 @@ fn step(chain: &[&str], email: &str) -> String {
     };
     Vec::from_iter(parts.into_iter().flatten()).join(", ")
 }
+
+#[test]
+fn a_code_with_a_backup_does_not_wait_for_a_retry_after() {
+    let verdict = Verdict::new(OutcomeClass::Throttled, OutcomeScope::Provider, "429", "");
+    let signal = ProviderSignal::Cooldown { retry_after: Some(Duration::from_secs(2)) };
+    let attempt = Attempt {
+        provider: None,
+        started_at: OffsetDateTime::UNIX_EPOCH,
+        duration: Duration::ZERO,
+        outcome: Outcome::uniform(&[RecipientIndex(0)], &verdict, signal),
+        skipped: Vec::new(),
+        recognizes_key_for: None,
+    };
+    for (may_be_cut, turn) in [(false, Turn::Open), (true, Turn::Busy)] {
+        assert_eq!(
+            turn_after(&attempt, AttemptFacts { earlier: 0, is_throttled: true, waits: false, may_be_cut }),
+            turn
+        );
+    }
+}

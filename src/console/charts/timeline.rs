@@ -39,6 +39,8 @@ struct LateRun {
 pub(crate) struct Timeline {
     by_provider: BTreeMap<ProviderName, Minutes>,
     late: Minutes,
+    /// The late ones without those to wrong addresses, which fail at any time.
+    signs_of_outage: Minutes,
     /// The first and the last minute in which an email was due.
     due: Option<(i64, i64)>,
 }
@@ -53,6 +55,9 @@ impl Timeline {
         self.due = Some(self.due.map_or((due, due), |(first, last)| (first.min(due), last.max(due))));
         if email.is_late {
             *self.late.entry(due).or_default() += 1;
+        }
+        if email.is_late && !email.has_wrong_address {
+            *self.signs_of_outage.entry(due).or_default() += 1;
         }
     }
 
@@ -90,10 +95,11 @@ impl Timeline {
 
     /// Most likely, this is the outage. An email that has failed at another time does not move it.
     fn largest_late_run(&self) -> Option<LateRun> {
-        let minutes = Vec::from_iter(&self.late);
+        let minutes = Vec::from_iter(&self.signs_of_outage);
         let runs = minutes.chunk_by(|(one, _), (next, _)| *next - *one <= MAX_GAP_MINUTES).filter_map(|run| {
-            let emails = run.iter().map(|(_, count)| *count).sum();
-            Some(LateRun { start: time_of(*run.first()?.0), end: time_of(run.last()?.0 + 1), emails })
+            let (start, end) = (*run.first()?.0, run.last()?.0 + 1);
+            let emails = self.late.range(start..end).map(|(_, count)| count).sum();
+            Some(LateRun { start: time_of(start), end: time_of(end), emails })
         });
         runs.max_by_key(|run| run.emails)
     }
@@ -159,7 +165,8 @@ mod tests {
         let noon = minute_of(datetime!(2026-10-01 12:00 UTC));
         let timeline = Timeline {
             by_provider: [(ProviderName::new("primary"), [(noon + 53, 30), (noon + 3 * DAY_MINUTES, 1)].into())].into(),
-            late: [(noon - 50, 1), (noon + 10, 10), (noon + 20, 10), (noon + 35, 10), (noon + 90, 2)].into(),
+            late: [(noon - 50, 1), (noon + 10, 10), (noon + 20, 10), (noon + 35, 10), (noon + 40, 2)].into(),
+            signs_of_outage: [(noon - 50, 1), (noon + 10, 10), (noon + 20, 10), (noon + 35, 10)].into(),
             due: Some((noon - 50, noon + 90)),
         };
         let link = |start: OffsetDateTime, end: OffsetDateTime| format!("{}+{}", start.time(), (end - start));

@@ -44,32 +44,34 @@ const PERIOD_FIELD: &str = "period";
 /// Counting ends after this time, which is before the timeout of a page.
 const TIME_LIMIT: Duration = Duration::from_secs(20);
 
-const COUNTS: [(&str, Count); 11] = [
-    ("Emails", Count::Emails),
-    ("Delivered", Count::Result(EmailResult::Delivered)),
-    ("Sent", Count::Result(EmailResult::Sent)),
-    ("Pending", Count::Result(EmailResult::Pending)),
-    ("Not arrived", Count::Result(EmailResult::NotArrived)),
-    ("Unknown", Count::Result(EmailResult::Unknown)),
-    ("Canceled", Count::Canceled),
-    ("Bounced", Count::Bounced),
-    ("Complained", Count::Complained),
-    ("By backup", Count::ByBackup),
-    ("Late", Count::Late),
+/// A phone shows only the first few, so those answer what operators ask after an incident.
+const COLUMNS: [(&str, Column); 18] = [
+    ("Emails", Column::Count(Count::Emails)),
+    ("Late", Column::Count(Count::Late)),
+    ("Bounce rate", Column::Measure(|figures| figures.bounce_rate.share().map(wording::share))),
+    ("Complaint rate", Column::Measure(|figures| figures.complaint_rate.share().map(wording::share))),
+    ("Delivery rate", Column::Measure(|figures| figures.delivery_rate.share().map(wording::share))),
+    ("Messages", Column::Measure(|figures| Some(format::number(figures.messages)))),
+    ("Delivered", Column::Count(Count::Result(EmailResult::Delivered))),
+    ("Sent", Column::Count(Count::Result(EmailResult::Sent))),
+    ("Pending", Column::Count(Count::Result(EmailResult::Pending))),
+    ("Not arrived", Column::Count(Count::Result(EmailResult::NotArrived))),
+    ("Unknown", Column::Count(Count::Result(EmailResult::Unknown))),
+    ("Canceled", Column::Count(Count::Canceled)),
+    ("Bounced", Column::Count(Count::Bounced)),
+    ("Complained", Column::Count(Count::Complained)),
+    ("By backup", Column::Count(Count::ByBackup)),
+    ("In time", Column::Measure(|figures| figures.share_in_time().map(wording::share))),
+    ("Median", Column::Measure(|figures| figures.delays.percentile(50).map(wording::delay))),
+    ("P99", Column::Measure(|figures| figures.delays.percentile(99).map(wording::delay))),
 ];
 
-/// The figures that no list shows.
-const MEASURES: [(&str, Measure); 7] = [
-    ("In time", |figures| figures.share_in_time().map(wording::share)),
-    ("Median", |figures| figures.delays.percentile(50).map(wording::delay)),
-    ("P99", |figures| figures.delays.percentile(99).map(wording::delay)),
-    ("Messages", |figures| Some(format::number(figures.messages))),
-    ("Delivery rate", |figures| figures.delivery_rate.share().map(wording::share)),
-    ("Bounce rate", |figures| figures.bounce_rate.share().map(wording::share)),
-    ("Complaint rate", |figures| figures.complaint_rate.share().map(wording::share)),
-];
-
-type Measure = fn(&Figures) -> Option<String>;
+#[derive(Clone, Copy)]
+enum Column {
+    Count(Count),
+    /// A figure that no list shows.
+    Measure(fn(&Figures) -> Option<String>),
+}
 
 pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let given = context.parameters();
@@ -238,8 +240,7 @@ fn table(report: &Report) -> Html {
             thead {
                 tr {
                     th { (heading) }
-                    @for (name, _) in COUNTS { th.number { (name) } }
-                    @for (name, _) in MEASURES { th.number { (name) } }
+                    @for (name, _) in COLUMNS { th.number { (name) } }
                 }
             }
             tbody {
@@ -256,22 +257,20 @@ fn table(report: &Report) -> Html {
 
 /// `filter_of` gives the filter that selects the emails of a count, if one does.
 fn row(label: &str, figures: &Figures, filter_of: impl Fn(Count) -> Option<Filter>) -> Html {
+    let cell = |column| match column {
+        Column::Measure(measure) => html! { (measure(figures).as_deref().unwrap_or("–")) },
+        Column::Count(count) => {
+            let number = figures.get(count);
+            match (number > 0).then_some(count).and_then(&filter_of) {
+                Some(filter) => html! { a href=(filter::write(&filter).link("messages")) { (format::number(number)) } },
+                None => html! { (format::number(number)) },
+            }
+        }
+    };
     html! {
         tr {
             td { bdi { (label) } }
-            @for (_, count) in COUNTS {
-                @let number = figures.get(count);
-                @let listed = (number > 0).then_some(count).and_then(&filter_of);
-                td.number {
-                    @match listed {
-                        Some(filter) => a href=(filter::write(&filter).link("messages")) { (format::number(number)) },
-                        None => (format::number(number)),
-                    }
-                }
-            }
-            @for (_, measure) in MEASURES {
-                td.number { (measure(figures).as_deref().unwrap_or("–")) }
-            }
+            @for (_, column) in COLUMNS { td.number { (cell(column)) } }
         }
     }
 }

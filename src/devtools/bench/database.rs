@@ -100,6 +100,11 @@ impl Schema {
         self.count("pending").await
     }
 
+    /// How many of those were accepted before a time.
+    pub(super) async fn count_pending_from_before(&self, time: OffsetDateTime) -> sqlx::Result<u64> {
+        self.count(&format!("pending where id < '{}'", MessageId::new_at(time))).await
+    }
+
     /// How many messages of a client are not finished.
     pub(super) async fn count_pending_of(&self, client: &str) -> sqlx::Result<u64> {
         self.count(&format!("pending join lane on lane.id = pending.lane where lane.client = '{client}'")).await

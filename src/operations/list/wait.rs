@@ -46,12 +46,16 @@ impl ListRow {
         if self.headline().is_some_and(|headline| headline.result == EmailResult::Pending) {
             return Wait::Unsent(since_due(now));
         }
-        let deciding = self.result.as_ref().and_then(|result| result.recipients.get(self.deciding));
-        if deciding.and_then(|recipient| recipient.not_arrived_reason).is_some_and(NotArrivedReason::is_suppression) {
+        if self.not_arrived_reason().is_some_and(NotArrivedReason::is_suppression) {
             return Wait::Suppressed;
         }
         let canceled_at = self.summary.finished_at.filter(|_| self.is_canceled);
         canceled_at.map_or(Wait::Failed, |at| Wait::Unsent(since_due(at)))
+    }
+
+    /// That of the recipient who decides.
+    pub(crate) fn not_arrived_reason(&self) -> Option<NotArrivedReason> {
+        self.result.as_ref()?.recipients.get(self.deciding)?.not_arrived_reason
     }
 
     /// Whether it meets the conditions on when and by which provider it has left.

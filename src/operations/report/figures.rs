@@ -10,7 +10,7 @@ use postrider_email::{
 use time::OffsetDateTime;
 
 use super::delays::Delays;
-use crate::{list::ListRow, operator::ReportingProviders};
+use crate::{list::ListRow, operator::ReportingProviders, status::NotArrivedReason};
 
 #[derive(Default)]
 pub struct Figures {
@@ -62,6 +62,8 @@ pub struct CountedEmail {
     pub accepted_at: OffsetDateTime,
     pub due_since: OffsetDateTime,
     pub is_late: bool,
+    /// Whether it has not arrived because its address does not exist. That is no sign of an outage.
+    pub has_wrong_address: bool,
     /// The email and its copies, once for each provider that has taken them.
     pub messages: Vec<(MessageId, Carrier)>,
     /// The provider by which it has left.
@@ -83,6 +85,7 @@ impl CountedEmail {
             accepted_at: row.summary.accepted_at,
             due_since: row.summary.due_since,
             is_late: wait.is_late(within),
+            has_wrong_address: row.not_arrived_reason() == Some(NotArrivedReason::NoSuchAddress),
             messages: row.carried_messages(),
             is_by_backup: departure.as_ref().is_some_and(|left| left.is_by_backup),
             provider: departure.and_then(|left| left.provider),

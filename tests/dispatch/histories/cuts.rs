@@ -144,6 +144,14 @@ fn cuts_open_no_circuit_and_ordinary_emails_stay() {
 }
 
 #[test]
+fn codes_that_queue_for_a_provider_do_not_take_the_slots_that_its_cuts_free() {
+    let first = Account::healthy(Kind::Api).with(HANGS, 50 * SECOND..DAY);
+    let (_, run) = run_with_backup(first, (0..45).map(|n| Email::marked_code(MINUTE + SECOND / 5 * n)).collect());
+    let known_at = run.calls.iter().filter(|call| call.provider == 0).map(|call| call.end).min().unwrap();
+    assert!(run.calls.iter().all(|call| call.provider == 1 || call.start < known_at), "{:?}", run.calls);
+}
+
+#[test]
 fn a_code_that_probes_gets_15_s_and_its_cut_is_no_failure_either() {
     let first = Account::healthy(Kind::Api).with(HANGS, SECOND..11 * MINUTE + SECOND);
     let codes = [MINUTE, 11 * MINUTE].map(Email::marked_code);

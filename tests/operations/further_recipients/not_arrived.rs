@@ -132,7 +132,7 @@ async fn unsent_and_bounced_emails_are_one_list_until_copies_replace_them() {
 async fn a_canceled_email_has_a_step() {
     let shop = shop().await;
     let id = deferred(&shop).await;
-    shop.run(&format!("cancel {id}")).await.expect_success();
+    shop.run("cancel --all").await.expect_success();
     Box::pin(take_step(shop, &id, "it was canceled")).await;
 }
 

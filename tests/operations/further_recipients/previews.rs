@@ -109,6 +109,7 @@ async fn a_filter_by_subject_says_how_many_subjects_it_could_not_compare() {
     }
     assert_eq!(counts, [1, 3]);
 
+    let filter = MessageFilter { scheduled: postrider_proto::v1::ScheduledFilter::Included.into(), ..filter };
     let selection = Some(MessageSelection { selection: Some(Selection::Filter(filter)) });
     let canceled = operator.cancel_messages(CancelMessagesRequest { selection, dry_run: false }).await.unwrap();
     assert_eq!((canceled.get_ref().count, canceled.get_ref().uncompared_subjects), (2, 3));

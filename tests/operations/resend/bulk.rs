@@ -278,11 +278,11 @@ async fn copies_wait_in_the_bulk_lane_keep_their_expiry_and_can_be_sent_in_parts
     assert_eq!((part.count, part.already_sent), (2, 0));
     assert_eq!(resend_all(app, request.clone()).await, [105, 5, 0, 0, 0, 0]);
 
-    // A canceled copy does not count, unless it was itself sent again.
+    // A copy that an operator has canceled does not count, unless it was itself sent again.
     let two = "select array(select id::text from pending order by id limit 2)";
     let canceled: Vec<String> = app.database.scalar(two).await;
     for id in &canceled {
-        assert!(!app.cancel(id).await.may_have_been_sent);
+        run_as(app, "operate", &format!("cancel {id}")).await.expect_success();
     }
     let through_backup = ResendMessageRequest { not_through: "relay".into(), ..again(&canceled[0], "") };
     resend(app, "", through_backup).await.unwrap();

@@ -22,6 +22,9 @@ DELIVERED_AND_BOUNCED = (
     "01a2df59-9792-7277-9bc6-e5a563e9ff7e",
 )
 
+# A message of v20, which its application cancels again during the check.
+CANCELED_AGAIN = "01a2e279-e4e9-7f8a-accd-e445ac8ae581"
+
 # A message of v7.
 WITH_AN_UNKNOWN_COPY = "01a2b2fc-c1cd-76cf-aab3-280e22fe9936"
 
@@ -229,6 +232,9 @@ def corrected_output(command: dict) -> dict | list:
                 # The check has restored their dump, so from v21 on they may have been sent.
                 for recipient in row.get("recipient_fates", []):
                     del recipient["reason"]
+    # Up to 0.18.0, a cancellation was not final. So the second one is recorded.
+    if command["arguments"][:2] == ["status", CANCELED_AGAIN]:
+        output["events"].append({"kind": "CANCELED"})
     # A search does not compare hidden subjects.
     if "sensitive submitted" in command["arguments"]:
         return []

@@ -197,7 +197,7 @@ async fn a_provider_is_drawn_when_it_took_an_email_and_a_late_email_when_it_was_
     let counted = Vec::from_iter(bars.iter().map(|(bar, _)| bar.split_once('\n').unwrap().1));
     assert_eq!(counted, ["Late: 1", "primary: 1"]);
     let (link, _) = bars[0].0.split_once('"').unwrap();
-    visitor.get(&link.replace("&amp;", "&")).await.assert(200, "Total 1 0 1");
+    visitor.get(&link.replace("&amp;", "&")).await.assert(200, "Total 1 1 – – – 1 0 1");
     system.app.finish().await;
 }
 
@@ -220,11 +220,11 @@ async fn a_report_has_its_times_in_one_zone() {
     let visitor = Visitor::signed_in(&system.app, KEY).await;
     let query = "report?by=day&due_before=2099-03-01";
     let in_utc = visitor.get(query).await;
-    in_utc.assert(200, "2099-01-31 1 0 1");
+    in_utc.assert(200, "2099-01-31 1 0 – – – 1 0 1");
     in_utc.assert(200, "hours are in UTC");
     let in_berlin =
         Answer::to(visitor.request(Method::GET, query).header("cookie", "postrider-zone=Europe/Berlin")).await;
-    in_berlin.assert(200, "2099-02-01 1 0 1");
+    in_berlin.assert(200, "2099-02-01 1 0 – – – 1 0 1");
     in_berlin.assert(200, "hours are in Europe/Berlin");
     assert!(in_berlin.body.contains("due_after=2099-01-31T23%3A00%3A00"), "{}", in_berlin.body);
     system.app.finish().await;

@@ -135,11 +135,12 @@ async fn stop_primary(scale: &Scale, service: &TestService) -> Result<Times, Ben
         sleep(POLL_INTERVAL).await;
     }
     let opened_at = OffsetDateTime::now_utc();
-    sleep(scale.provider_timeout + scale.retry_delay).await;
-    // By now the messages that waited for the silent provider are due again. They are sent before the messages that
-    // were accepted later. So once as many emails have arrived as are accepted now, the delayed ones are among them.
-    let accepted = service.inbox.count() + service.schema.count_pending().await?;
-    service.wait_for_arrivals(accepted).await?;
+    while service.schema.count_pending_from_before(opened_at).await? > 0 {
+        if started_at.elapsed() > CIRCUIT_TIMEOUT * 2 {
+            return Err(timed_out("the delayed messages", CIRCUIT_TIMEOUT));
+        }
+        sleep(POLL_INTERVAL * 10).await;
+    }
     sleep(scale.failover_phase).await;
     Ok(Times { silent_at, opened_at })
 }
