@@ -93,7 +93,7 @@ async fn a_reader_is_offered_no_action_and_cannot_retry_with_a_form_of_their_own
         let script = "const form = control('Sign out').form;
             form.action = 'retry';
             form.insertAdjacentHTML('beforeend', arguments[0])";
-        let fields = format!("<input type=hidden name=id value={id}><input type=hidden name=count value=1>");
+        let fields = format!("<input type=hidden name=id value={id}>");
         browser.run::<()>(script, &[&format!("{fields}<button>Post</button>")]).await;
         browser.press("Post").await;
     };
@@ -113,7 +113,8 @@ async fn a_reader_is_offered_no_action_and_cannot_retry_with_a_form_of_their_own
     assert_eq!(system.count("event where kind = 'RETRIED'").await, 0);
 
     sign_in(&browser, "operate").await;
-    post_retry().await;
+    browser.open(&format!("retry?id={id}")).await;
+    browser.press("Retry 1 message").await;
     system.reach(&[id], Status::SuccessSent).await;
     system.finish(browser).await;
     api.finish().await;

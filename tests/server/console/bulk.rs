@@ -90,7 +90,7 @@ async fn a_confirmation_changes_nothing_if_its_email_has_left_the_list_and_anoth
     let shown = system.app.send(held(email_to("anna@example.net"))).await;
     system.app.wait_for(&shown, Status::FailedOutcomeUnknown).await;
     let browser = system.browser(Scripts::On, "messages?result=unknown").await;
-    browser.press("Confirm all that match…").await;
+    browser.press("Confirm all that match as sent…").await;
     assert_eq!(column(&browser, "To").await, ["anna@example.net"]);
 
     let other = system.app.send(held(email_to("ben@example.net"))).await;
