@@ -449,7 +449,7 @@ fn a_reset_is_sent_in_time_by_a_slow_relay_or_by_a_backup_that_greylists_for_lon
 
 #[test]
 fn a_provider_with_two_faults_at_once_keeps_every_promise() {
-    for seed in [800_658, 800_776, 801_249] {
+    for seed in [800_658, 800_776, 801_249, 8_102_876] {
         let history = History::generate(seed);
         assert_eq!(promises::check(&history, &world::run(&history, seed)).breaches, [""; 0], "seed {seed}");
     }

@@ -614,7 +614,15 @@ impl<'a> Case<'a> {
     /// Promise 7. The first provider keeps its own retries of an email that it defers, or whose sender it refuses.
     fn spares_refusing_provider(&self) -> Finding {
         let (index, account) = self.history.providers.iter().enumerate().find(|(_, one)| !one.takes(self.email))?;
-        let offers = Vec::from_iter(self.refusals_by(index).map(|call| call.start));
+        // The first answer of a relay about its quota may be a refusal of this email, which then waits for nobody.
+        let follows_refusal = |offer: &Duration| {
+            let mut earlier = self.calls.iter().filter(|call| call.provider != index && call.end == *offer);
+            earlier.any(|call| {
+                call.class == OutcomeClass::QuotaUsedUp && self.history.providers[call.provider].kind == Kind::Relay
+            })
+        };
+        let mut offers = Vec::from_iter(self.refusals_by(index).map(|call| call.start));
+        offers.retain(|offer| !follows_refusal(offer));
         let has_waited = self.fate.end.is_none_or(|(_, at)| offers.first().is_some_and(|first| *first + MINUTE < at));
         // A crash loses the refusals of its round.
         let has_deferred_recipient = self.email.recipients().any(|recipient| recipient == Recipient::Deferred);

@@ -87,6 +87,7 @@ async fn a_resend_goes_to_those_whom_its_preview_has_named() {
 async fn a_confirmation_changes_nothing_if_its_email_has_left_the_list_and_another_has_entered() {
     let system = System::start().await;
     system.set_fault("drop-after-dot");
+    system.app.set_provider_mode("backup", ProviderMode::Off).await.unwrap();
     let shown = system.app.send(held(email_to("anna@example.net"))).await;
     system.app.wait_for(&shown, Status::FailedOutcomeUnknown).await;
     let browser = system.browser(Scripts::On, "messages?result=unknown").await;
