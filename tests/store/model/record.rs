@@ -159,9 +159,11 @@ impl Record {
     /// Cancels the message: a waiting one ends, and a dispatcher learns of it at the next opportunity. Returns the
     /// status.
     pub fn cancel(&mut self, setup: &Setup, now: Tick) -> Option<Status> {
-        if let Some(before) = self.row.filter(|row| row.is_cancelable(setup)) {
+        if let Some(before) = self.row {
             let mut row = before.expand(setup);
-            row.apply(Event::Canceled(Canceler::Application), at(now)).expect("it is cancelable");
+            // A concurrent action may just have ended it with an unknown outcome. The cancellation is stored then too.
+            let applied = row.apply(Event::Canceled(Canceler::Application), at(now));
+            assert!(matches!(applied, Ok(()) | Err(delivery::Unchanged::MayHaveArrived)), "{applied:?}");
             row.entries.iter().filter(|entry| entry.is_cancellation()).for_each(|entry| self.tell(entry.kind));
             self.store(setup, &row, before.lease());
         }
