@@ -6,7 +6,7 @@ use postrider_email::{
 };
 use postrider_store::{DeliveryFilter, Filter, LastProvider, MessageStatus};
 
-use crate::status::{Copies, MessageResult, Recipient, is_unsent, recipients, was_canceled, was_replaced};
+use crate::status::{Copies, MessageResult, Recipient, is_unsent, was_canceled, was_replaced};
 
 /// The kinds of events, worst first.
 const WORST_FIRST: [DeliveryEventKind; 5] = [
@@ -31,12 +31,13 @@ pub(super) struct Comparison<'a> {
 impl<'a> Comparison<'a> {
     pub(super) fn new(
         message: &'a MessageStatus,
+        recipients: Vec<Recipient<'a>>,
         result: &'a MessageResult,
         copies: &'a Copies,
         filter: &'a Filter,
         named: Option<usize>,
     ) -> Self {
-        Self { message, recipients: recipients(message), result, copies, filter, named }
+        Self { message, recipients, result, copies, filter, named }
     }
 
     /// The recipients that meet all conditions, in the order to, cc, bcc.

@@ -15,8 +15,8 @@ use postrider_store::{ListQuery, Listed, MessageStatus, SearchText, Summary};
 
 use super::matching::Comparison;
 use crate::status::{
-    Copies, DecidingCopy, Departure, Disclosure, EmailResult, Fate, Headline, MessageResult, RecipientFate, Tries,
-    deciding_recipient, own_results, recipient_fates, unsent_recipients,
+    Copies, DecidingCopy, Departure, Disclosure, EmailResult, Fate, Headline, MessageResult, OwnFates, RecipientFate,
+    Tries, deciding_recipient, own_results, unsent_recipients,
 };
 
 /// A message in a list, as people see it.
@@ -88,9 +88,11 @@ impl ListRow {
         if filter.counts_as_report() && copies.is_extra(status.id) {
             return None;
         }
-        let result = copies.result(&status);
+        let own = OwnFates::of(&status);
+        let result = copies.result_with(&status, &own);
+        let OwnFates { recipients, fates } = own;
         let named = named_recipient(&status, query);
-        let comparison = Comparison::new(&status, &result, copies, filter, named);
+        let comparison = Comparison::new(&status, recipients, &result, copies, filter, named);
         let matching = comparison.matching();
         // A filter by result is about the email, so its other conditions must not change who decides that.
         let is_selected = |index: usize| {
@@ -122,7 +124,8 @@ impl ListRow {
             }
         }
 
-        let results = recipient_fates(&status).into_iter().zip(&result.recipients).zip(0..);
+        let fate = named.map_or_else(|| Fate::of_recipients(&status, &fates), |index| fates[index].fate);
+        let results = fates.into_iter().zip(&result.recipients).zip(0..);
         let recipients = Vec::from_iter(results.map(|((own, overall), index)| ListedRecipient {
             result: overall.result,
             reason: overall.reason,
@@ -143,7 +146,7 @@ impl ListRow {
             result: Some(result),
             is_one_try: !filter.is_about_results() && !filter.is_by_result(),
             deciding,
-            fate: Some(named.map_or_else(|| Fate::of_message(&status), |index| recipients[index].own.fate)),
+            fate: Some(fate),
             named,
             shown: named.or_else(|| worst_fate(&recipients)).unwrap_or(0),
             original: copies.links().original_of(status.id),

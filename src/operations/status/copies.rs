@@ -8,10 +8,10 @@ use postrider_email::{
 };
 use postrider_store::{CopyLinks, MessageStatus, Outbox, StoreError};
 
-use super::Departure;
 use super::result::{
     DecidingCopy, LaterCopy, MessageResult, RecipientEmailResult, at_right_address, decide, own_results, right_address,
 };
+use super::{Departure, OwnFates};
 
 /// The copies of some messages.
 #[derive(Default)]
@@ -86,7 +86,12 @@ impl Copies {
 
     /// The result of one of the messages that these copies were read for.
     pub fn result(&self, message: &MessageStatus) -> MessageResult {
-        decide(message, |recipient| self.later_copies(message, recipient))
+        self.result_with(message, &OwnFates::of(message))
+    }
+
+    /// The same, for a caller that needs the fates too.
+    pub(crate) fn result_with(&self, message: &MessageStatus, own: &OwnFates<'_>) -> MessageResult {
+        decide(message, own, |recipient| self.later_copies(message, recipient))
     }
 
     /// The revisions of the message and its relatives. A copy that is decided from them is stored only while they last.

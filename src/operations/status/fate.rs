@@ -54,10 +54,29 @@ pub struct RecipientFate {
     pub detail: String,
 }
 
+/// The recipients of a message and their fates, in the order to, cc, bcc. Finding them weighs every report, so a list
+/// does that once for each row.
+pub(crate) struct OwnFates<'a> {
+    pub(crate) recipients: Vec<Recipient<'a>>,
+    pub(crate) fates: Vec<RecipientFate>,
+}
+
+impl<'a> OwnFates<'a> {
+    pub(crate) fn of(message: &'a MessageStatus) -> Self {
+        let recipients = recipients(message);
+        Self { fates: fates_of(message, &recipients), recipients }
+    }
+}
+
 impl Fate {
     /// The fate of a whole message: a sent one is as good as its worst recipient.
     pub fn of_message(message: &MessageStatus) -> Self {
-        match recipient_fates(message).iter().map(|recipient| recipient.fate).min() {
+        Self::of_recipients(message, &recipient_fates(message))
+    }
+
+    /// The same, from the fates of its recipients.
+    pub(crate) fn of_recipients(message: &MessageStatus, fates: &[RecipientFate]) -> Self {
+        match fates.iter().map(|recipient| recipient.fate).min() {
             Some(Self::Bounced) => Self::Bounced,
             Some(worst) if worst <= Self::Canceled && is_partly_sent(message) => Self::PartlySent,
             Some(worst) if message.status == Status::SuccessSent || is_replaced(message) => worst,
@@ -93,7 +112,10 @@ impl Fate {
 
 /// The fates of the recipients, in the order to, cc, bcc.
 pub fn recipient_fates(message: &MessageStatus) -> Vec<RecipientFate> {
-    let all = recipients(message);
+    OwnFates::of(message).fates
+}
+
+fn fates_of(message: &MessageStatus, all: &[Recipient<'_>]) -> Vec<RecipientFate> {
     let are_alike = all.windows(2).all(|pair| pair[0].state == pair[1].state);
     let fates = all.iter().zip(0..).map(|(recipient, index)| {
         let status = if are_alike && !is_replaced(message) { message.status } else { own_status(message, recipient) };

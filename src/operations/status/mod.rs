@@ -31,6 +31,7 @@ pub use banner::Banner;
 pub(crate) use copies::blocking_bounce;
 pub use copies::{Copies, Tries};
 pub use departure::Departure;
+pub(crate) use fate::OwnFates;
 pub use fate::{Fate, RecipientFate, recipient_fates};
 pub use headline::Headline;
 pub(crate) use history::sending_provider;

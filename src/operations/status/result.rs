@@ -6,7 +6,7 @@ use postrider_email::{
 };
 use postrider_store::MessageStatus;
 
-use super::{Fate, NotArrivedReason, reason::lost_reply_reason, recipient_fates, recipients};
+use super::{Fate, NotArrivedReason, OwnFates, reason::lost_reply_reason};
 
 const KEY_REUSED: &str = "its idempotency key belongs to another email";
 
@@ -99,8 +99,12 @@ impl LaterCopy {
 }
 
 /// `copies_for` returns the copies of a recipient, oldest first.
-pub(super) fn decide(message: &MessageStatus, copies_for: impl Fn(RecipientIndex) -> Vec<LaterCopy>) -> MessageResult {
-    let own = own_results(message).into_iter().zip(&message.recipients).zip(indexes());
+pub(super) fn decide(
+    message: &MessageStatus,
+    own: &OwnFates<'_>,
+    copies_for: impl Fn(RecipientIndex) -> Vec<LaterCopy>,
+) -> MessageResult {
+    let own = results_of(message, own).into_iter().zip(&message.recipients).zip(indexes());
     let recipients = Vec::from_iter(own.map(|(((_, own), address), index)| best(own, address, copies_for(index))));
     let deciding = deciding_recipient(message, &recipients, |_| true);
     let RecipientEmailResult { result, reason, .. } =
@@ -125,9 +129,13 @@ pub(crate) fn deciding_recipient(
 
 /// The fate of each recipient, and the result that it would have without copies.
 pub(crate) fn own_results(message: &MessageStatus) -> Vec<(Fate, RecipientEmailResult)> {
+    results_of(message, &OwnFates::of(message))
+}
+
+fn results_of(message: &MessageStatus, own: &OwnFates<'_>) -> Vec<(Fate, RecipientEmailResult)> {
     let history = message.history();
     let mut results = Vec::new();
-    for ((fate, recipient), index) in recipient_fates(message).into_iter().zip(recipients(message)).zip(indexes()) {
+    for ((fate, recipient), index) in own.fates.iter().zip(&own.recipients).zip(indexes()) {
         let (result, reason) = match (result_of(fate.fate), history.reach(index)) {
             _ if history.is_key_reused() => (EmailResult::Unknown, KEY_REUSED),
             _ if fate.fate == Fate::Complained => (EmailResult::Delivered, "it was marked as spam"),
@@ -168,6 +176,9 @@ fn doubt_reason(message: &MessageStatus, doubt: Doubt, fate: Fate) -> &'static s
 
 /// The best result; of equal ones, the latest.
 fn best(own: RecipientEmailResult, own_address: &EmailAddress, mut copies: Vec<LaterCopy>) -> RecipientEmailResult {
+    if copies.is_empty() {
+        return own;
+    }
     copies.insert(0, LaterCopy { result: own.clone(), corrects_address: false });
     at_right_address(own_address, copies).into_iter().max_by_key(|recipient| recipient.result).unwrap_or(own)
 }

@@ -51,6 +51,9 @@ pub(crate) fn unaccepted_indexes(message: &MessageStatus) -> Vec<RecipientIndex>
 
 /// If a provider has accepted some recipients, those that are [unsent](is_unsent). The message is then partly sent.
 pub fn unsent_recipients(message: &MessageStatus) -> Vec<&EmailAddress> {
+    if message.recipients.len() < 2 {
+        return Vec::new();
+    }
     let all = recipients(message);
     let has_accepted = all.iter().any(|recipient| recipient.state == RecipientState::Accepted);
     all.iter()

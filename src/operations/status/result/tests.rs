@@ -5,7 +5,11 @@ use postrider_intake::RefusalCode;
 use postrider_store::{HistoryEntry, HistoryKind};
 
 use super::{EmailResult::*, *};
-use crate::status::{Headline, summary::tests::message};
+use crate::status::{Headline, recipient_fates, summary::tests::message};
+
+fn decide(message: &MessageStatus, copies_for: impl Fn(RecipientIndex) -> Vec<LaterCopy>) -> MessageResult {
+    super::decide(message, &OwnFates::of(message), copies_for)
+}
 
 fn result_of(message: &MessageStatus) -> EmailResult {
     decide(message, |_| Vec::new()).result
