@@ -98,7 +98,7 @@ fn is_accepted(call: &Call) -> bool {
     call.class == OutcomeClass::Accepted
 }
 
-const MIN_ASSERTIONS: &[(&str, usize)] = &[("a code reaches its backup in time", 3)];
+const MIN_ASSERTIONS: &[(&str, usize)] = &[("a code reaches its backup in time", 50)];
 
 #[test]
 #[ignore = "slow"]
@@ -169,6 +169,13 @@ fn a_relay_that_always_takes_12_s_doubles_only_the_codes_that_it_got_before_the_
         let later = Vec::from_iter(run.calls.iter().filter(|call| call.provider == 0 && call.start > known_at));
         assert!(!later.is_empty() && later.iter().all(|call| is_accepted(call)), "{interval:?}: {later:?}");
     }
+}
+
+#[test]
+fn an_email_with_only_a_near_expiry_is_not_cut_and_leaves_a_silent_relay_at_half_of_its_time() {
+    let email = Email { valid_for: Some(50 * SECOND), ..Email::ordinary(MINUTE) };
+    let (_, run) = run_with_backup(with_brief_fault(Kind::Relay, HANGS), vec![email]);
+    assert_eq!(((run.calls[0].end - run.calls[0].start).as_secs_f32().round(), run.calls[1].provider), (25.0, 1));
 }
 
 #[test]

@@ -249,6 +249,19 @@ fn a_provider_whose_slots_all_hang_is_shown_as_failing_although_its_checks_pass(
 }
 
 #[test]
+fn a_burst_that_comes_when_a_probe_is_due_delays_ordinary_emails_by_15_s_and_no_urgent_one() {
+    let hangs = Fault::LosesReplies { hangs: true, sends: false };
+    let first = Account::healthy(Kind::ApiWithKeys).with(hangs, 4 * MINUTE..20 * MINUTE);
+    let burst_at = 529 * SECOND;
+    let mut emails = vec![Email::ordinary(5 * MINUTE)];
+    emails.extend([Email::ordinary(burst_at); 32]);
+    emails.extend([Email::ordinary(burst_at + SECOND), Email::sign_in_code(burst_at + SECOND)]);
+    let run = assert_promises(&History { providers: vec![first, Account::healthy(Kind::Relay)], emails });
+    assert!(run.fates[33].shown[0].is_failing);
+    assert_eq!([33, 34].map(|index| (run.fates[index].end.unwrap().1 - burst_at).as_secs()), [15, 1]);
+}
+
+#[test]
 fn password_resets_do_not_wait_for_a_relay_that_never_greets() {
     let silent = Account::healthy(Kind::Relay).with(Fault::Silent, Duration::ZERO..DAY);
     let emails = (1..=4).map(|n| Email::ordinary(10 * MINUTE * n)).collect();

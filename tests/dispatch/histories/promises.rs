@@ -34,6 +34,9 @@ use super::{
 /// After a recovery, a provider may be left alone for this long.
 pub const RECOVERY: Duration = Duration::from_secs(20);
 
+/// After this long, a call counts as a failure.
+const SLOW_CALL: Duration = Duration::from_secs(15);
+
 /// The concurrent calls that one provider gets by default.
 pub const CONCURRENCY: usize = 32;
 
@@ -484,7 +487,13 @@ impl<'a> Case<'a> {
                 provider.refuses.is_some() || (provider.incidents.len() > 1 && (is_new || !is_same_fault));
             return (is_needless && !has_changed).then(|| Err(format!("it was a probe: {probe:?}")));
         }
-        require(self.left_at().is_some_and(|left| left <= at + 2 * SECOND), || {
+        // Each ordinary email of a burst is a probe if one is due. Those that find no slot wait until the others are slow.
+        let is_young_probe =
+            |call: &&Call| call.provider == 0 && (call.start..call.end.min(call.start + SLOW_CALL)).contains(&at);
+        let queues_as_probe =
+            !self.email.is_urgent() && self.run.calls.iter().filter(is_young_probe).count() >= CONCURRENCY;
+        let deadline = at + 2 * SECOND + if queues_as_probe { SLOW_CALL } else { Duration::ZERO };
+        require(self.left_at().is_some_and(|left| left <= deadline), || {
             format!("it arrived at {at:?} and left at {:?}", self.left_at())
         })
     }
