@@ -98,7 +98,7 @@ fn iso_2022_jp_may_have_one_escape_sequence_after_another() {
     assert_eq!(email.attachments[0].filename, "パスワード.pdf");
     assert_eq!(eml::read(data.into()).unwrap().draft.subject, "パスワード");
 
-    assert!(converted("Subject: =?iso-2022-jp?Q?=1B$B%=1B(B?=\n\nHello").subject.contains("$B%"));
+    assert_eq!(converted("Subject: =?iso-2022-jp?Q?=1B$B%=1B(B?=\n\nHello").subject, "\u{fffd}");
     assert_eq!(converted("\na\x1b(B\x1b[m b").text.as_deref(), Some("a\x1b(B\x1b[m b\n"));
 }
 

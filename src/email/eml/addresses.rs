@@ -5,7 +5,7 @@
 
 use std::iter;
 
-use super::{fields::HeaderSection, headers};
+use super::{charset::Hints, fields::HeaderSection, headers};
 use crate::{
     message::{AddressError, EmailAddress, Mailbox, mime, on_one_line},
     policy::{MAX_DISPLAY_NAME_CHARS, non_empty},
@@ -44,14 +44,15 @@ pub(super) fn entries(mut list: &[u8]) -> impl Iterator<Item = Entry> {
 }
 
 /// Rewrites the address headers that [`repair_list`] changes. Returns all headers, or `None` if none is changed.
-pub(super) fn repair_lists(section: &HeaderSection<'_>) -> Option<Vec<u8>> {
+pub(super) fn repair_lists(section: &HeaderSection<'_>, hints: &Hints<'_>) -> Option<Vec<u8>> {
     let is_signed = section.first("DKIM-Signature").is_some();
     let (mut headers, mut is_changed) = (Vec::new(), false);
     for field in &section.fields {
         let name = ADDRESS_LIST_HEADERS.into_iter().find(|name| field.is(name));
         // A wrong name does less harm than a broken signature.
         let name = name.filter(|name| !(is_signed && is_readable(name, field.value)));
-        let repaired = name.and_then(|name| Some([name.as_bytes(), b":", &repair_list(name, field.value)?].concat()));
+        let repaired =
+            name.and_then(|name| Some([name.as_bytes(), b":", &repair_list(name, field.value, hints)?].concat()));
         is_changed |= repaired.is_some();
         headers.extend_from_slice(repaired.as_deref().unwrap_or(field.bytes));
     }
@@ -60,13 +61,13 @@ pub(super) fn repair_lists(section: &HeaderSection<'_>) -> Option<Vec<u8>> {
 
 /// Rewrites the value of the header `name` if an address is inside an encoded word, a name lacks its quotes, or an
 /// encoded name has punctuation that is not encoded.
-pub(super) fn repair_list(name: &str, written: &[u8]) -> Option<Vec<u8>> {
+pub(super) fn repair_list(name: &str, written: &[u8], hints: &Hints<'_>) -> Option<Vec<u8>> {
     let list = with_punctuation_encoded(written);
     let is_changed = list != written;
     if !is_changed && is_readable(name, written) {
         return None;
     }
-    match lenient_mailboxes(&list).and_then(|mailboxes| mime::address_header(name, &mailboxes).ok()) {
+    match lenient_mailboxes(&list, hints).and_then(|mailboxes| mime::address_header(name, &mailboxes).ok()) {
         Some(header) => Some(header[name.len() + ":".len()..].into()),
         None => is_changed.then_some(list),
     }
@@ -74,14 +75,14 @@ pub(super) fn repair_list(name: &str, written: &[u8]) -> Option<Vec<u8>> {
 
 /// Reads the value of an address header. Returns `None` unless it has mailboxes, and nothing else.
 pub fn read_mailboxes(value: &str) -> Option<Vec<Mailbox>> {
-    lenient_mailboxes(&with_punctuation_encoded(value.as_bytes()))
+    lenient_mailboxes(&with_punctuation_encoded(value.as_bytes()), &Hints::default())
 }
 
 /// Like [`mailboxes`], but also reads a list that is encoded as a whole, or a mailbox with an unclosed name.
-fn lenient_mailboxes(list: &[u8]) -> Option<Vec<Mailbox>> {
-    mailboxes(list)
-        .or_else(|| mailboxes(headers::text(list).as_bytes()))
-        .or_else(|| Some(vec![mailbox_with_unclosed_name(list)?]))
+fn lenient_mailboxes(list: &[u8], hints: &Hints<'_>) -> Option<Vec<Mailbox>> {
+    mailboxes(list, hints)
+        .or_else(|| mailboxes(headers::text(list, hints).as_bytes(), hints))
+        .or_else(|| Some(vec![mailbox_with_unclosed_name(list, hints)?]))
 }
 
 /// Whether the addresses in the value of the header `name` can be read without a repair.
@@ -124,18 +125,18 @@ fn q_word_length(text: &[u8]) -> Option<usize> {
 }
 
 /// Reads a single mailbox whose name opens a comment or a quotation and does not close it: `Shop (EU <a@b.example>`.
-fn mailbox_with_unclosed_name(value: &[u8]) -> Option<Mailbox> {
+fn mailbox_with_unclosed_name(value: &[u8], hints: &Hints<'_>) -> Option<Mailbox> {
     let (name, address) = value.split_at(memchr::memchr(b'<', value)?);
     if name.contains(&b'@') || !Entry::single(name).is_malformed || entries(address).count() > 1 {
         return None;
     }
     let phrase = name.iter().copied().filter(|byte| !b"\"\r\n".contains(byte)).collect();
     let entry = Entry { phrase, ..Entry::single(address) };
-    Some(Mailbox { address: entry.address()?, name: entry.name() })
+    Some(Mailbox { address: entry.address()?, name: entry.name(hints) })
 }
 
 /// Reads a list whose names may have commas. Returns `None` if it is empty, or has text that is in no mailbox.
-fn mailboxes(list: &[u8]) -> Option<Vec<Mailbox>> {
+fn mailboxes(list: &[u8], hints: &Hints<'_>) -> Option<Vec<Mailbox>> {
     let (mut mailboxes, mut name_start) = (Vec::new(), Vec::new());
     for mut entry in entries(list) {
         if !entry.has_at && !entry.is_bracketed() && !entry.is_malformed {
@@ -147,7 +148,7 @@ fn mailboxes(list: &[u8]) -> Option<Vec<Mailbox>> {
             return None;
         }
         entry.phrase.splice(..0, name_start.drain(..));
-        mailboxes.push(Mailbox { address: entry.address()?, name: entry.name() });
+        mailboxes.push(Mailbox { address: entry.address()?, name: entry.name(hints) });
     }
     (name_start.is_empty() && !mailboxes.is_empty()).then_some(mailboxes)
 }
@@ -218,10 +219,10 @@ impl Entry {
     }
 
     /// The entry's display name, or its comment if it has no name, cut to the length that the policy allows.
-    pub(super) fn name(&self) -> Option<String> {
+    pub(super) fn name(&self, hints: &Hints<'_>) -> Option<String> {
         let phrase = self.phrase.trim_ascii();
         let raw = if self.is_bracketed() && !phrase.is_empty() { phrase } else { self.comment.as_slice() };
-        let decoded = on_one_line(&headers::text(raw.get(..MAX_NAME_BYTES).unwrap_or(raw)));
+        let decoded = on_one_line(&headers::text(raw.get(..MAX_NAME_BYTES).unwrap_or(raw), hints));
         non_empty(decoded.trim().chars().take(MAX_DISPLAY_NAME_CHARS).collect())
     }
 
@@ -329,7 +330,7 @@ mod tests {
         ] {
             let read = entries(list.as_bytes()).map(|entry| {
                 let address = entry.address().map_or("?".to_owned(), |address| address.as_str().to_owned());
-                format!("{}={address}", entry.name().unwrap_or_default())
+                format!("{}={address}", entry.name(&Hints::default()).unwrap_or_default())
             });
             assert_eq!(read.collect::<Vec<_>>().join("|"), expected, "{list}");
         }

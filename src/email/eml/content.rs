@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashSet};
 use super::{
     attachments,
     bodies::{self, Body},
-    charset,
+    charset::{self, Hints},
     content_headers::is_body_type,
     structure::Part,
 };
@@ -29,10 +29,10 @@ pub(super) struct DecodedContent {
 type IndexedBody = (usize, Body);
 
 /// Reads the parts as a mail client shows them. Returns `None` if a file cannot be decoded.
-pub(super) fn read(parts: &[Part], repairs: &mut Repairs) -> Option<DecodedContent> {
-    let mut bodies = read_bodies(parts, |part| !part.is_alternative_format(), repairs)?;
+pub(super) fn read(parts: &[Part], hints: &Hints<'_>, repairs: &mut Repairs) -> Option<DecodedContent> {
+    let mut bodies = read_bodies(parts, |part| !part.is_alternative_format(), hints, repairs)?;
     if bodies.is_empty() {
-        bodies = read_bodies(parts, Part::is_alternative_format, repairs)?;
+        bodies = read_bodies(parts, Part::is_alternative_format, hints, repairs)?;
     }
     if keep_last_alternatives(parts, &mut bodies) {
         repairs.insert(Repair::Alternatives);
@@ -89,7 +89,12 @@ pub(super) fn show_named_alternatives(parts: &mut [Part]) {
 }
 
 /// Decodes the body parts that pass `is_wanted`, and drops the blank ones.
-fn read_bodies(parts: &[Part], is_wanted: impl Fn(&Part) -> bool, repairs: &mut Repairs) -> Option<Vec<IndexedBody>> {
+fn read_bodies(
+    parts: &[Part],
+    is_wanted: impl Fn(&Part) -> bool,
+    hints: &Hints<'_>,
+    repairs: &mut Repairs,
+) -> Option<Vec<IndexedBody>> {
     let mut bodies = Vec::new();
     for (index, part) in parts.iter().enumerate() {
         if part.role != Some(PartRole::Body) || !is_wanted(part) {
@@ -98,7 +103,7 @@ fn read_bodies(parts: &[Part], is_wanted: impl Fn(&Part) -> bool, repairs: &mut 
         let content = part.content().ok()?;
         let charset = bodies::charset_of(&part.headers, &content).unwrap_or_default();
         let text = charset::declared(&content, &charset).unwrap_or_else(|| {
-            let text = charset::detect(&content);
+            let text = hints.detect(&content);
             repairs.extend((text.as_bytes() != &content[..]).then_some(Repair::Charset));
             text.into_owned()
         });

@@ -4,7 +4,7 @@
 use mail_parser::{Encoding, HeaderForm};
 use percent_encoding::percent_decode;
 
-use super::{fields::HeaderSection, headers};
+use super::{charset::Hints, fields::HeaderSection, headers};
 use crate::message::{EMAIL_TYPE, MediaType};
 
 /// The maximum size of a `Content-` header's value, in bytes.
@@ -62,7 +62,11 @@ pub(super) struct ContentHeaders {
 
 impl ContentHeaders {
     /// Parses the headers of a part. `default_type` is the media type to assume if it has no Content-Type.
-    pub(super) fn read(section: &HeaderSection<'_>, default_type: &str) -> Result<Self, HeaderError> {
+    pub(super) fn read(
+        section: &HeaderSection<'_>,
+        default_type: &str,
+        hints: &Hints<'_>,
+    ) -> Result<Self, HeaderError> {
         let declared = unambiguous_value(section, "Content-Type", is_same_type)?;
         let disposition = unambiguous_value(section, "Content-Disposition", |_, _| false)?;
         let essence = if declared.is_empty() { default_type.to_owned() } else { essence(declared)? };
@@ -72,8 +76,8 @@ impl ContentHeaders {
             return Err(HeaderError::UnsupportedEncoding);
         }
 
-        let parameters = read_parameters(declared);
-        let disposition_parameters = read_parameters(disposition);
+        let parameters = read_parameters(declared, hints);
+        let disposition_parameters = read_parameters(disposition, hints);
         let declared_names = [
             find(&disposition_parameters, "filename"),
             find(&parameters, "name"),
@@ -84,7 +88,7 @@ impl ContentHeaders {
         let mut filenames: Vec<String> = declared_names.into_iter().flatten().map(str::to_owned).collect();
         // Some mail clients also decode the encoded words in a percent-encoded name.
         let with_words = declared_names.into_iter().flatten().filter(|name| name.contains("=?"));
-        filenames.extend(with_words.map(|name| headers::text(name.as_bytes())));
+        filenames.extend(with_words.map(|name| headers::text(name.as_bytes(), hints)));
         filenames.extend([possible_names(disposition)?, possible_names(declared)?].concat());
         filenames.retain(|name| !name.is_empty());
 
@@ -105,8 +109,8 @@ impl ContentHeaders {
             is_inline: first_word(disposition) == "inline" || section.all("Content-ID").next().is_some(),
             filenames,
             parameters,
-            content_id: url_value(section, "Content-ID"),
-            location: url_value(section, "Content-Location"),
+            content_id: url_value(section, "Content-ID", hints),
+            location: url_value(section, "Content-Location", hints),
             essence,
         })
     }
@@ -226,7 +230,7 @@ pub(super) fn lenient_multipart(declared: &[u8]) -> Option<(String, String)> {
     // The semicolon after the type may be missing.
     let parameters = declared.get(essence.len()..)?.iter().filter(|byte| !b"\r\n".contains(byte));
     let unfolded: Vec<u8> = b"multipart/mixed;".iter().chain(parameters).copied().collect();
-    let boundary = find(&read_parameters(&unfolded), "boundary")?.trim_end().to_owned();
+    let boundary = find(&read_parameters(&unfolded, &Hints::default()), "boundary")?.trim_end().to_owned();
     is_unambiguous_boundary(&boundary).then_some((essence, boundary))
 }
 
@@ -252,8 +256,8 @@ fn is_unambiguous_boundary(boundary: &str) -> bool {
 }
 
 /// The decoded parameters of a Content-Type or a Content-Disposition, with their names in lower case.
-fn read_parameters(value: &[u8]) -> Vec<(String, String)> {
-    let decoded = headers::parameters(value) + "\r\n";
+fn read_parameters(value: &[u8], hints: &Hints<'_>) -> Vec<(String, String)> {
+    let decoded = headers::parameters(value, hints) + "\r\n";
     let parsed = HeaderForm::ContentType.parse(decoded.as_bytes());
     let Some(header) = parsed.value().as_content_type() else { return Vec::new() };
     header.attributes().map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
@@ -289,16 +293,17 @@ fn possible_names(value: &[u8]) -> Result<Vec<String>, String> {
         for terminators in terminator_sets {
             let name = rest.split(|byte| terminators.contains(byte)).next().unwrap_or_default();
             let name: Vec<u8> = if is_encoded { percent_decode(name).collect() } else { name.to_vec() };
-            names.push(headers::text(&name));
+            // Some mail clients do not go by the charset of the body.
+            names.push(headers::text(&name, &Hints::default()));
         }
     }
     Ok(names)
 }
 
 /// The decoded value of a header with an ID or a URL, without its angle brackets.
-fn url_value(section: &HeaderSection<'_>, name: &str) -> Option<String> {
+fn url_value(section: &HeaderSection<'_>, name: &str, hints: &Hints<'_>) -> Option<String> {
     let raw = section.first(name).filter(|raw| raw.len() <= MAX_VALUE_BYTES)?;
-    let url = headers::url(raw);
+    let url = headers::url(raw, hints);
     let bracketed = url.strip_prefix('<').and_then(|url| url.split('>').next());
     Some(bracketed.unwrap_or(&url).to_owned())
 }

@@ -9,7 +9,7 @@ use mail_parser::DateTime;
 
 use super::{
     addresses::entries,
-    charset,
+    charset::Hints,
     content::{self, DecodedContent},
     fields::{Field, HeaderSection, NonHeaderLine},
     headers,
@@ -71,18 +71,19 @@ fn read(
 fn as_fields(email: &Email, original: &Original, parts: &[Part]) -> Option<Email> {
     let section = HeaderSection::read(&original.mime, NonHeaderLine::BeginsBody)?;
     let mut repairs = Repairs::new();
-    let DecodedContent { text, html, files } = content::read(parts, &mut repairs)?;
+    let hints = Hints::of(&original.mime);
+    let DecodedContent { text, html, files } = content::read(parts, &hints, &mut repairs)?;
     let mut content_ids = HashSet::new();
     let attachments = files.into_iter().map(|file| attachment(file, &mut content_ids, &mut repairs)).collect();
-    let headers = headers(&section, &mut repairs);
+    let headers = headers(&section, &hints, &mut repairs);
     // The subject and the mailboxes were already read at intake. Find out which repairs were made to them then.
     let is_subject_cut = section.first("Subject").is_some_and(|value| value.len() > MAX_SUBJECT_BYTES)
-        || subject(&section).chars().count() > MAX_SUBJECT_CHARS;
+        || subject(&section, &hints).chars().count() > MAX_SUBJECT_CHARS;
     let has_invalid_reply_to = section.all("Reply-To").flat_map(entries).any(|entry| entry.address().is_none());
 
     let candidates = [
         (Repair::SubjectCut, is_subject_cut),
-        (Repair::ReplyTo, has_invalid_reply_to || reply_to(&section).nth(email.reply_to.len()).is_some()),
+        (Repair::ReplyTo, has_invalid_reply_to || reply_to(&section, &hints).nth(email.reply_to.len()).is_some()),
         (Repair::RepeatedHeader, ["Subject", "Content-Type"].iter().any(|name| section.all(name).count() > 1)),
         (Repair::Report, parts.iter().any(|part| part.headers.essence == "multipart/report")),
     ];
@@ -152,25 +153,25 @@ fn is_smime_body(part: &Part) -> bool {
 }
 
 /// Decodes the custom headers, and returns those that `SendEmail` would accept. Records a repair if any is left out.
-fn headers(section: &HeaderSection<'_>, repairs: &mut Repairs) -> Vec<EmailHeader> {
+fn headers(section: &HeaderSection<'_>, hints: &Hints<'_>, repairs: &mut Repairs) -> Vec<EmailHeader> {
     let custom = section.fields.iter().filter(|field| policy::is_custom_header(field.name) && !field.is(REPAIR_HEADER));
     // The Sender of an original need not be a valid mailbox.
     let custom = custom.filter(|field| !field.is("Sender"));
     let custom: Vec<&Field<'_>> = custom.filter(|field| !field.value.trim_ascii().is_empty()).collect();
-    let headers = within_limits(custom.iter().filter_map(|field| header(field)).collect());
+    let headers = within_limits(custom.iter().filter_map(|field| header(field, hints)).collect());
     if headers.len() < custom.len() {
         repairs.insert(Repair::HeaderLeftOut);
     }
     headers
 }
 
-fn header(field: &Field<'_>) -> Option<EmailHeader> {
+fn header(field: &Field<'_>, hints: &Hints<'_>) -> Option<EmailHeader> {
     if field.value.len() > MAX_ENCODED_BYTES {
         return None;
     }
-    let raw = charset::detect(field.value);
+    let raw = hints.decode_header(field.value);
     let is_text = HeaderKind::for_name(field.name) == HeaderKind::Text || raw.contains("=?");
-    let value = if is_text { on_one_line(&headers::text(field.value)) } else { unfold(raw.trim()) };
+    let value = if is_text { on_one_line(&headers::text(field.value, hints)) } else { unfold(raw.trim()) };
     policy::accepted_header(field.name, &value)
 }
 
@@ -204,7 +205,7 @@ fn printable_value(section: &HeaderSection<'_>, name: &str) -> Option<String> {
     // The raw value may be four times as long as the limit, because encoded words shrink when they are decoded. The
     // exact limit is checked after decoding.
     let raw = section.first(name).filter(|raw| raw.len() <= 4 * MAX_TOKEN_BYTES)?;
-    let value = headers::text(raw);
+    let value = headers::text(raw, &Hints::default());
     let is_printable = value.bytes().all(|byte| matches!(byte, b' '..=b'~'));
     (value.len() <= MAX_TOKEN_BYTES && is_printable).then_some(value)
 }

@@ -11,7 +11,7 @@ use mail_parser::Encoding;
 use super::{
     MALFORMED,
     addresses::{Entry, entries, repair_list, with_punctuation_encoded},
-    charset,
+    charset::Hints,
     content::{self, DecodedContent},
     content_headers::is_body_type,
     fields::{HeaderSection, NonHeaderLine, TOO_MANY, with_crlf},
@@ -66,7 +66,7 @@ pub fn read_delivered(mime: &[u8]) -> Option<Draft> {
         // The second reader accepts some of what is refused in a file, such as a boundary within a line.
         let mut parts = read_parts(&email, None).or_else(|_| Reader::new().read(&email)).ok()?;
         show_named_text(&mut parts);
-        draft(&HeaderSection::read(&email, NonHeaderLine::IsSkipped)?, &parts)
+        draft(&HeaderSection::read(&email, NonHeaderLine::IsSkipped)?, &parts, &Hints::of(&email))
     };
     panic::catch_unwind(read).ok()?
 }
@@ -89,19 +89,20 @@ fn parse(source: &Source) -> Result<EmlFile, String> {
     show_named_text(&mut parts);
     let parts: Vec<Part> = parts.into_iter().map(|part| decoded(part, source)).collect::<Result<_, _>>()?;
     let section = HeaderSection::read(&email, NonHeaderLine::IsSkipped).ok_or(TOO_MANY)?;
-    let draft = draft(&section, &parts).ok_or(MALFORMED)?;
-    let idempotency_key = section.first(own_headers::IDEMPOTENCY_KEY).map(headers::text).unwrap_or_default();
-    Ok(EmlFile { draft, idempotency_key, warnings: address_warnings(&section) })
+    let hints = Hints::of(&email);
+    let draft = draft(&section, &parts, &hints).ok_or(MALFORMED)?;
+    let idempotency_key = headers::text(section.first(own_headers::IDEMPOTENCY_KEY).unwrap_or_default(), &hints);
+    Ok(EmlFile { draft, idempotency_key, warnings: address_warnings(&section, &hints) })
 }
 
 /// Returns `None` if a file cannot be decoded.
-fn draft(section: &HeaderSection<'_>, parts: &[Part]) -> Option<Draft> {
-    let DecodedContent { text, html, files } = content::read(parts, &mut Repairs::new())?;
-    let mailboxes = |name| mailboxes(section, name);
+fn draft(section: &HeaderSection<'_>, parts: &[Part], hints: &Hints<'_>) -> Option<Draft> {
+    let DecodedContent { text, html, files } = content::read(parts, hints, &mut Repairs::new())?;
+    let mailboxes = |name| mailboxes(section, name, hints);
     let headers = PRESERVED_HEADERS.into_iter().filter_map(|name| {
         let value = section.first(name)?;
-        let raw = charset::detect(value);
-        let value = if raw.contains("=?") { headers::text(value) } else { unfold(raw.trim()) };
+        let raw = hints.decode_header(value);
+        let value = if raw.contains("=?") { headers::text(value, hints) } else { unfold(raw.trim()) };
         Some(DraftHeader { name: name.to_owned(), value })
     });
     Some(Draft {
@@ -110,7 +111,7 @@ fn draft(section: &HeaderSection<'_>, parts: &[Part]) -> Option<Draft> {
         cc: mailboxes("Cc"),
         bcc: mailboxes("Bcc"),
         reply_to: mailboxes("Reply-To"),
-        subject: on_one_line(&headers::text(section.first("Subject").unwrap_or_default())),
+        subject: on_one_line(&headers::text(section.first("Subject").unwrap_or_default(), hints)),
         // Emails from scanners contain only attachments, but the service and most providers require a text.
         text: if text.is_empty() && html.is_empty() { "\n".to_owned() } else { text },
         attachments: files,
@@ -172,14 +173,14 @@ fn decoded(mut part: Part, source: &Source) -> Result<Part, String> {
 }
 
 /// The entries that are meant as addresses. The service says what is wrong with an invalid one.
-fn mailboxes(section: &HeaderSection<'_>, name: &str) -> Vec<DraftMailbox> {
+fn mailboxes(section: &HeaderSection<'_>, name: &str, hints: &Hints<'_>) -> Vec<DraftMailbox> {
     let mut mailboxes = Vec::new();
-    for list in address_lists(section, name) {
-        let list = repair_list(name, &list).unwrap_or(list);
-        for entry in entries(&list).filter(is_meant_as_address) {
+    for list in address_lists(section, name, hints) {
+        let list = repair_list(name, &list, hints).unwrap_or(list);
+        for entry in entries(&list).filter(|entry| is_meant_as_address(entry, hints)) {
             let entry = if name == "From" && mailboxes.is_empty() { entry.with_whole_name(&list) } else { entry };
-            let address = headers::text(&entry.written_address());
-            mailboxes.push(DraftMailbox { address, name: entry.name().unwrap_or_default() });
+            let address = headers::text(&entry.written_address(), hints);
+            mailboxes.push(DraftMailbox { address, name: entry.name(hints).unwrap_or_default() });
         }
     }
     mailboxes
@@ -187,11 +188,11 @@ fn mailboxes(section: &HeaderSection<'_>, name: &str) -> Vec<DraftMailbox> {
 
 /// Names each text in the address headers that may be a mistyped recipient. The file is not refused for it, since it may
 /// also be part of a name, or a placeholder that an option of the command replaces.
-fn address_warnings(section: &HeaderSection<'_>) -> Vec<String> {
+fn address_warnings(section: &HeaderSection<'_>, hints: &Hints<'_>) -> Vec<String> {
     let mut warnings = Vec::new();
     for name in ["To", "Cc", "Bcc", "Reply-To"] {
-        for list in address_lists(section, name) {
-            for text in entries(&with_punctuation_encoded(&list)).filter_map(|entry| unused_text(&entry)) {
+        for list in address_lists(section, name, hints) {
+            for text in entries(&with_punctuation_encoded(&list)).filter_map(|entry| unused_text(&entry, hints)) {
                 warnings.push(format!("{text:?} in {name} is not read as an address"));
             }
         }
@@ -200,12 +201,12 @@ fn address_warnings(section: &HeaderSection<'_>) -> Vec<String> {
 }
 
 /// The text of an entry without an address, or what a missing comma has put after its address or into its name.
-fn unused_text(entry: &Entry) -> Option<String> {
-    if !is_meant_as_address(entry) {
-        return non_empty(headers::text(&entry.text_outside_brackets()));
+fn unused_text(entry: &Entry, hints: &Hints<'_>) -> Option<String> {
+    if !is_meant_as_address(entry, hints) {
+        return non_empty(headers::text(&entry.text_outside_brackets(), hints));
     }
     if let Some(text) = entry.trailing_text() {
-        return Some(headers::text(text));
+        return Some(headers::text(text, hints));
     }
     let own = entry.address()?;
     entry.addresses_in_name().find(|other| other.key() != own.key()).map(|other| other.as_str().to_owned())
@@ -213,12 +214,12 @@ fn unused_text(entry: &Entry) -> Option<String> {
 
 /// The values of the headers of this name, in UTF-8. Some charsets write letters with the bytes of a parenthesis or a
 /// quotation mark, so a list is decoded before it is split.
-fn address_lists(section: &HeaderSection<'_>, name: &str) -> Vec<Vec<u8>> {
-    section.all(name).map(|list| headers::with_words_kept(list).into_bytes()).collect()
+fn address_lists(section: &HeaderSection<'_>, name: &str, hints: &Hints<'_>) -> Vec<Vec<u8>> {
+    section.all(name).map(|list| headers::with_words_kept(list, hints).into_bytes()).collect()
 }
 
-fn is_meant_as_address(entry: &Entry) -> bool {
-    let address = headers::text(&entry.written_address());
+fn is_meant_as_address(entry: &Entry, hints: &Hints<'_>) -> bool {
+    let address = headers::text(&entry.written_address(), hints);
     entry.has_at() || address.contains('@') || (entry.is_bracketed() && !address.is_empty())
 }
 

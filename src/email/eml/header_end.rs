@@ -167,14 +167,13 @@ fn without_bcc(section: &HeaderSection<'_>) -> Option<Vec<u8>> {
     Some(email)
 }
 
-/// Whether a line of the text is the header that marks a sensitive email. Any value but `false` counts as a mark, since
-/// overlooking one would show the body to operators.
-pub(super) fn has_sensitive_mark(text: &[u8]) -> bool {
+/// Whether a line of the text is the header that marks a sensitive email.
+pub fn has_sensitive_mark(text: &[u8]) -> bool {
     let starts = memmem::find_iter(text, b"\n").map(|end| end + 1).chain([0]);
     starts.map(|start| &text[start..]).filter(|line| starts_with_ignore_case(line, own_headers::SENSITIVE)).any(
         |line| {
             let value = line[own_headers::SENSITIVE.len()..].trim_ascii_start().strip_prefix(b":");
-            value.is_some_and(|value| !starts_with_ignore_case(value.trim_ascii_start(), "false"))
+            value.is_some_and(own_headers::is_sensitive_mark)
         },
     )
 }

@@ -5,6 +5,7 @@ use std::collections::HashSet;
 
 use super::{
     addresses::{ADDRESS_LIST_HEADERS, entries},
+    charset::Hints,
     fields::{Field, HeaderSection, NonHeaderLine},
     headers,
     part_repair::repair_parts,
@@ -36,7 +37,7 @@ pub fn repair_headers(
     if !is_supported && requirement(section.rest, 0) > supported {
         return None;
     }
-    let mut writer = HeaderWriter { email, supported, headers: Vec::new(), repairs };
+    let mut writer = HeaderWriter { email, hints: Hints::of(&original.mime), supported, headers: Vec::new(), repairs };
     writer.write_all(&section, allows_duplicates)?;
     let HeaderWriter { headers, repairs, .. } = writer;
     if repairs.is_empty() {
@@ -57,6 +58,7 @@ pub fn file_names(original: &Original) -> Vec<String> {
 /// Writes the repaired header section, and collects the repairs.
 struct HeaderWriter<'a> {
     email: &'a Email,
+    hints: Hints<'a>,
     supported: Requirement,
     headers: Vec<u8>,
     repairs: Repairs,
@@ -111,7 +113,7 @@ impl HeaderWriter<'_> {
         if UNENCODABLE_HEADERS.iter().any(|name| field.is(name)) {
             return None;
         }
-        let encoded = mime::custom_header(field.name, &on_one_line(&headers::text(field.value)));
+        let encoded = mime::custom_header(field.name, &on_one_line(&headers::text(field.value, &self.hints)));
         self.repairs.insert(if encoded.is_ok() { Repair::EncodedHeader } else { Repair::HeaderLeftOut });
         self.headers.extend(encoded.unwrap_or_default().bytes());
         Some(())
@@ -120,8 +122,8 @@ impl HeaderWriter<'_> {
     /// Merges all headers of this name into one, with only the addresses that the provider supports.
     fn write_list(&mut self, section: &HeaderSection<'_>, name: &str) -> Option<()> {
         let header_mailboxes = section.all(name).flat_map(entries);
-        let header_mailboxes =
-            header_mailboxes.filter_map(|entry| Some(Mailbox { address: entry.address()?, name: entry.name() }));
+        let header_mailboxes = header_mailboxes
+            .filter_map(|entry| Some(Mailbox { address: entry.address()?, name: entry.name(&self.hints) }));
         // An entry that is not an address, such as `root`, was dropped above. It probably meant a recipient of the
         // envelope, so the envelope recipients in `email.to` are added to the To header.
         let envelope_mailboxes = self.email.to.iter().filter(|_| name == "To").cloned();
@@ -191,6 +193,11 @@ mod tests {
             (format!("Subject:{long}").as_bytes(), format!("Subject:{folded}").as_str(), Repair::FoldedHeader),
             ("Subject: Köln\r\nA:  b".as_bytes(), "Subject: =?utf-8?b?S8O2bG4=?=\r\nA:  b", Repair::EncodedHeader),
             (b"Subject: K\xf6ln", "Subject: =?utf-8?b?S8O2bG4=?=", Repair::EncodedHeader),
+            (
+                b"Subject: 5 \xa4\r\nContent-Type: text/plain; charset=latin9",
+                "Subject: =?utf-8?b?NSDigqw=?=\r\nContent-Type: text/plain; charset=latin9",
+                Repair::EncodedHeader,
+            ),
             (b"DKIM-Signature: a\r\ndkim-signature: b", "DKIM-Signature: a", Repair::RepeatedHeader),
             (b"To: root", "To: ada@example.com", Repair::AddressHeader),
             (b"Cc: K\xf6ln <b@example.com>, root", "Cc: =?utf-8?b?S8O2bG4=?= <b@example.com>", Repair::AddressHeader),

@@ -2,37 +2,40 @@
 //!
 //! Mail programs split long text into encoded words (RFC 2047) and long file names into sections (RFC 2231), sometimes
 //! in the middle of a character. The pieces are joined and decoded here, because `mail_parser` ("the parser") lacks
-//! some names of charsets, and does not say when a text is not in its charset.
+//! some names of charsets, and does not detect one.
 
 use std::{borrow::Cow, collections::BTreeMap, fmt::Write};
 
 use mail_parser::Encoding;
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-use super::{charset, transfer_encoding::decode_strictly};
+use super::{
+    charset::{self, Hints},
+    transfer_encoding::decode_strictly,
+};
 
 /// A value as text, with its encoded words still encoded.
-pub(super) fn with_words_kept(value: &[u8]) -> String {
-    charset::detect(&with_escaped_words(value)).into_owned()
+pub(super) fn with_words_kept(value: &[u8], hints: &Hints<'_>) -> String {
+    hints.decode_header(&with_escaped_words(value)).into_owned()
 }
 
 /// Unfolds a value and decodes its encoded words.
-pub(super) fn text(value: &[u8]) -> String {
-    joined(value, " ")
+pub(super) fn text(value: &[u8], hints: &Hints<'_>) -> String {
+    joined(value, " ", hints)
 }
 
 /// Like `text`, for an id or a URL, whose lines are joined without a space.
-pub(super) fn url(value: &[u8]) -> String {
-    joined(value, "")
+pub(super) fn url(value: &[u8], hints: &Hints<'_>) -> String {
+    joined(value, "", hints)
 }
 
 /// Rewrites a value with parameters, such as a Content-Type, so that `mail_parser` reads it correctly.
-pub(super) fn parameters(value: &[u8]) -> String {
-    join_sections(&prepare_for_parser(&with_words_kept(value)))
+pub(super) fn parameters(value: &[u8], hints: &Hints<'_>) -> String {
+    join_sections(&prepare_for_parser(&with_words_kept(value, hints)), hints)
 }
 
-fn joined(value: &[u8], separator: &str) -> String {
-    join_words(&with_words_kept(value).trim().lines().map(str::trim).collect::<Vec<_>>().join(separator))
+fn joined(value: &[u8], separator: &str, hints: &Hints<'_>) -> String {
+    join_words(&with_words_kept(value, hints).trim().lines().map(str::trim).collect::<Vec<_>>().join(separator), hints)
 }
 
 /// Escapes the raw bytes that some programs write into Q-encoded words. They are in the charset of the word, and would
@@ -72,7 +75,7 @@ struct EncodedWord<'a> {
 }
 
 /// Replaces each run of adjacent encoded words by its text.
-fn join_words(text: &str) -> String {
+fn join_words(text: &str, hints: &Hints<'_>) -> String {
     let (mut joined, mut rest) = (String::with_capacity(text.len()), text);
     while let Some((before, first, after)) = next_word(rest) {
         let mut words = vec![first];
@@ -83,7 +86,7 @@ fn join_words(text: &str) -> String {
         }
         joined.push_str(before);
         for run in words.chunk_by(|word, next| word.charset.eq_ignore_ascii_case(next.charset)) {
-            joined += &decode_words(run);
+            joined += &decode_words(run, hints);
         }
     }
     joined.push_str(rest);
@@ -92,11 +95,11 @@ fn join_words(text: &str) -> String {
 
 /// Decodes adjacent words of one charset. If a word cannot be decoded alone, it may be split inside a character, so the
 /// bytes of all words are decoded together.
-fn decode_words(words: &[EncodedWord<'_>]) -> String {
+fn decode_words(words: &[EncodedWord<'_>], hints: &Hints<'_>) -> String {
     let word_by_word: Option<String> = words.iter().map(|word| charset::declared(&word.bytes, word.charset)).collect();
-    word_by_word.unwrap_or_else(|| {
+    word_by_word.filter(|text| !text.contains(char::REPLACEMENT_CHARACTER)).unwrap_or_else(|| {
         let bytes: Vec<u8> = words.iter().flat_map(|word| &word.bytes).copied().collect();
-        charset::decode(&bytes, words[0].charset)
+        hints.decode(&bytes, words[0].charset)
     })
 }
 
@@ -146,7 +149,7 @@ struct Section {
 
 /// Joins the sections of each parameter, decodes its encoded words and charset, and writes it in UTF-8. A plain
 /// parameter of the same name is a fallback for older programs and is left out.
-fn join_sections(value: &str) -> String {
+fn join_sections(value: &str, hints: &Hints<'_>) -> String {
     let content = value.trim_end();
     let (mut plain, mut extended) = (Vec::new(), BTreeMap::<String, BTreeMap<u32, Section>>::new());
     for part in split_parameters(content) {
@@ -164,14 +167,14 @@ fn join_sections(value: &str) -> String {
     // an encoded word.
     for sections in extended.values_mut().filter(|sections| sections.values().all(|section| !section.is_encoded)) {
         let whole: String = sections.values().map(|section| section.text.as_str()).collect();
-        let text = join_words(&whole);
+        let text = join_words(&whole, hints);
         *sections = BTreeMap::from([(0, Section { text, is_encoded: false })]);
     }
 
     // A plain parameter with encoded words is decoded, and then treated as a parameter with one section.
     let mut joined = Vec::new();
     for part in plain {
-        let decoded = join_words(part);
+        let decoded = join_words(part, hints);
         match section(&decoded.replacen('=', "*0=", 1)).filter(|_| decoded != part) {
             Some((name, number, section)) => drop(extended.entry(name).or_default().insert(number, section)),
             None => joined.push(part),
@@ -179,14 +182,14 @@ fn join_sections(value: &str) -> String {
     }
     let mut joined = joined.join(";");
     for (name, sections) in extended {
-        let text = utf8_percent_encode(&decode_sections(sections), NON_ALPHANUMERIC).to_string();
+        let text = utf8_percent_encode(&decode_sections(sections, hints), NON_ALPHANUMERIC).to_string();
         write!(joined, "; {name}*=utf-8''{text}").expect("writing to a string cannot fail");
     }
     joined + &value[content.len()..]
 }
 
 /// Joins and decodes sections. The first one names the charset.
-fn decode_sections(mut sections: BTreeMap<u32, Section>) -> String {
+fn decode_sections(mut sections: BTreeMap<u32, Section>, hints: &Hints<'_>) -> String {
     let mut charset = String::new();
     if let Some(mut first) = sections.first_entry().filter(|first| first.get().is_encoded) {
         let mut fields = first.get().text.splitn(3, '\'');
@@ -203,7 +206,7 @@ fn decode_sections(mut sections: BTreeMap<u32, Section>) -> String {
             bytes.extend_from_slice(section.text.as_bytes());
         }
     }
-    charset::decode(&bytes, &charset)
+    hints.decode(&bytes, &charset)
 }
 
 /// Whether the RFC 2231 sections of each parameter are numbered without a gap or a duplicate. Otherwise mail clients
@@ -242,7 +245,15 @@ fn section(part: &str) -> Option<(String, u32, Section)> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use super::Hints;
+
+    fn join_words(text: &str) -> String {
+        super::join_words(text, &Hints::default())
+    }
+
+    fn join_sections(value: &str) -> String {
+        super::join_sections(value, &Hints::default())
+    }
 
     #[test]
     fn encoded_words_that_were_split_anywhere_are_joined() {

@@ -18,6 +18,7 @@ use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc2822};
 use super::{
     MALFORMED,
     addresses::{ADDRESS_LIST_HEADERS, Entry, entries, repair_lists},
+    charset::Hints,
     fields::{Field, HeaderSection, with_crlf},
     header_end::{self, read_header_section},
     headers,
@@ -113,28 +114,29 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
         Some(email) => read_header_section(email)?,
         None => section,
     };
+    let hints = Hints::of(repaired_data.as_deref().unwrap_or(&data));
     count_pass(&section).map_err(|cause| Violation::new("email", cause))?;
     repairs.extend(remove_equal_headers(&mut section));
-    let repaired_headers = repair_lists(&section);
+    let repaired_headers = repair_lists(&section, &hints);
     if let Some(headers) = &repaired_headers {
         section.fields = read_header_section(headers)?.fields;
         repairs.insert(Repair::AddressHeader);
     }
     let mail_from = EmailAddress::parse(&request.mail_from);
-    let (from, is_from_kept) = sender(&section, &mail_from)?;
+    let (from, is_from_kept) = sender(&section, &mail_from, &hints)?;
     let mut email = Email::new(from, Vec::new());
-    let mut options = read_postrider_headers(&section, &mut email);
-    let (has_resend_key, essential_instructions) = read_instructions(&section, &mut options, &mut email);
+    let mut options = read_postrider_headers(&section, &hints, &mut email);
+    let (has_resend_key, essential_instructions) = read_instructions(&section, &hints, &mut options, &mut email);
     for field in &section.fields {
-        options.tracking_opt_outs.extend(tracking::opt_out(field.name, || headers::text(field.value)));
+        options.tracking_opt_outs.extend(tracking::opt_out(field.name, || headers::text(field.value, &hints)));
     }
     // An empty line inside a header value moves the following headers into the body, so look for the header that marks
     // a sensitive email at the start of the body too.
     options.sensitive |=
         header_end::has_sensitive_mark(&section.rest[..section.rest.len().min(header_end::MAX_CUT_OFF_BYTES)]);
-    let has_only_addresses = read_recipients(&section, &request.recipients, &mut email);
-    email.reply_to = reply_to(&section).take(MAX_REPLY_TO).collect();
-    email.subject = subject(&section).chars().take(MAX_SUBJECT_CHARS).collect();
+    let has_only_addresses = read_recipients(&section, &hints, &request.recipients, &mut email);
+    email.reply_to = reply_to(&section, &hints).take(MAX_REPLY_TO).collect();
+    email.subject = subject(&section, &hints).chars().take(MAX_SUBJECT_CHARS).collect();
 
     let mut mime = build_original(&section, &email.from, is_from_kept, id, now);
     if !is_from_kept && section.first("From").is_some() {
@@ -229,12 +231,13 @@ fn repair_header(repair: Repair) -> String {
 fn sender(
     section: &HeaderSection<'_>,
     mail_from: &Result<EmailAddress, AddressError>,
+    hints: &Hints<'_>,
 ) -> Result<(Mailbox, bool), Violation> {
     let first_valid =
         section.all("From").flat_map(entries).find_map(|entry| entry.address().map(|address| (entry, address)));
     let Some((entry, address)) = first_valid else {
         let first_entry = section.all("From").flat_map(entries).next();
-        let name = first_entry.and_then(|entry| entry.name());
+        let name = first_entry.and_then(|entry| entry.name(hints));
         let address = mail_from.clone().map_err(|error| no_sender(section, error))?;
         return Ok((Mailbox { name, address }, false));
     };
@@ -244,7 +247,7 @@ fn sender(
 
     let entry = entry.with_whole_name(section.first("From").unwrap_or_default());
     let is_from_kept = section.all("From").count() == 1 && !entry.lacks_quotes();
-    Ok((Mailbox { name: entry.name(), address }, is_from_kept))
+    Ok((Mailbox { name: entry.name(hints), address }, is_from_kept))
 }
 
 /// Whether an address list names this address and no other sender. Entries before the address are allowed if they can
@@ -302,7 +305,7 @@ fn other_senders(section: &HeaderSection<'_>) -> Vec<(&'static str, Option<Strin
 
 /// Reads the `X-Postrider-` headers: tags, metadata and document type are set in `email`, and the other values are
 /// returned as a request. An unknown header or an invalid value is added to the request's `unreadable` violations.
-fn read_postrider_headers(section: &HeaderSection<'_>, email: &mut Email) -> EmailRequest {
+fn read_postrider_headers(section: &HeaderSection<'_>, hints: &Hints<'_>, email: &mut Email) -> EmailRequest {
     let (mut request, mut seen) = (EmailRequest::default(), HashMap::new());
     for field in section.fields.iter().filter(|field| is_postrider_header(field) && !field.is(own_headers::ID)) {
         let Some(name) = own_headers::ALL.into_iter().find(|name| field.is(name)) else {
@@ -313,7 +316,7 @@ fn read_postrider_headers(section: &HeaderSection<'_>, email: &mut Email) -> Ema
             request.unreadable.add(name, format!("has more than {MAX_POSTRIDER_HEADER_BYTES} bytes"));
             continue;
         }
-        let value = headers::text(field.value);
+        let value = headers::text(field.value, hints);
         if name != own_headers::TAGS && seen.insert(name, value.clone()).is_some_and(|before| before != value) {
             request.unreadable.add(name, "is given twice, with different values");
         }
@@ -343,12 +346,13 @@ fn read_postrider_headers(section: &HeaderSection<'_>, email: &mut Email) -> Ema
 /// become the idempotency key, and the instructions that the email cannot do without.
 fn read_instructions(
     section: &HeaderSection<'_>,
+    hints: &Hints<'_>,
     request: &mut EmailRequest,
     email: &mut Email,
 ) -> (bool, Vec<Violation>) {
     let (mut removed, mut essential, mut has_resend_key) = (Vec::new(), Vec::new(), false);
     for field in section.fields.iter().filter(|field| is_provider_instruction(field.name)) {
-        let value = headers::text(field.value);
+        let value = headers::text(field.value, hints);
         if field.is(own_headers::RESEND_KEY) && request.idempotency_key.is_empty() && is_idempotency_key(&value) {
             request.idempotency_key = value;
             has_resend_key = true;
@@ -368,7 +372,12 @@ fn is_postrider_header(field: &Field<'_>) -> bool {
 
 /// Puts each envelope recipient into `to`, `cc` or `bcc` of the email. Returns whether every entry of the To and Cc
 /// headers is a valid address.
-fn read_recipients(section: &HeaderSection<'_>, envelope: &[EmailAddress], email: &mut Email) -> bool {
+fn read_recipients(
+    section: &HeaderSection<'_>,
+    hints: &Hints<'_>,
+    envelope: &[EmailAddress],
+    email: &mut Email,
+) -> bool {
     // In reverse, so that the first spelling of an address is kept.
     let mut unassigned: HashMap<String, &EmailAddress> =
         envelope.iter().rev().map(|address| (address.key(), address)).collect();
@@ -378,7 +387,7 @@ fn read_recipients(section: &HeaderSection<'_>, envelope: &[EmailAddress], email
             let named = entry.address();
             has_only_addresses &= named.is_some();
             if let Some(address) = named.and_then(|named| unassigned.remove(&named.key())) {
-                list.push(Mailbox { name: entry.name(), address: address.clone() });
+                list.push(Mailbox { name: entry.name(hints), address: address.clone() });
             }
         }
     }
@@ -390,17 +399,17 @@ fn read_recipients(section: &HeaderSection<'_>, envelope: &[EmailAddress], email
 }
 
 /// The distinct mailboxes of Reply-To.
-pub(super) fn reply_to(section: &HeaderSection<'_>) -> impl Iterator<Item = Mailbox> {
+pub(super) fn reply_to(section: &HeaderSection<'_>, hints: &Hints<'_>) -> impl Iterator<Item = Mailbox> {
     let mut seen = HashSet::new();
     section.all("Reply-To").flat_map(entries).filter_map(move |entry| {
         let address = entry.address().filter(|address| seen.insert(address.key()))?;
-        Some(Mailbox { name: entry.name(), address })
+        Some(Mailbox { name: entry.name(hints), address })
     })
 }
 
-pub(super) fn subject(section: &HeaderSection<'_>) -> String {
+pub(super) fn subject(section: &HeaderSection<'_>, hints: &Hints<'_>) -> String {
     let value = section.first("Subject").unwrap_or_default();
-    on_one_line(&headers::text(value.get(..MAX_SUBJECT_BYTES).unwrap_or(value)))
+    on_one_line(&headers::text(value.get(..MAX_SUBJECT_BYTES).unwrap_or(value), hints))
 }
 
 /// Returns the addresses in the headers that are not the sender, a recipient or a Reply-To mailbox. It stops after one

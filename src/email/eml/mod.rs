@@ -36,6 +36,7 @@ pub use self::{
     conversion::{convert, preview},
     copy::copy_of_original,
     file::{EmlError, EmlFile, is_sensitive, read, read_delivered},
+    header_end::has_sensitive_mark,
     header_repair::{file_names, repair_headers},
     html_text::to_text,
     mime_email::{read_mime, repairs_at_intake},
@@ -47,5 +48,5 @@ const MALFORMED: &str = "it is malformed: its parts cannot be told apart";
 
 /// Decodes the encoded words (RFC 2047) in the value of a header.
 pub fn decode_words(value: &str) -> String {
-    headers::text(value.as_bytes())
+    headers::text(value.as_bytes(), &charset::Hints::default())
 }

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use super::{
+    charset::Hints,
     content_headers::{self, ContentHeaders, contains, is_unsupported},
     fields::{self, HeaderSection, NonHeaderLine},
     headers::{self, split_parameters},
@@ -35,7 +36,7 @@ impl<'a> PartHeaders<'a> {
     /// Parses the headers. Returns `None` if they are ambiguous.
     pub(super) fn read(&self) -> Option<ContentHeaders> {
         let section = HeaderSection::read(&self.bytes, NonHeaderLine::BeginsBody)?;
-        ContentHeaders::read(&section, "text/plain").ok()
+        ContentHeaders::read(&section, "text/plain", &Hints::default()).ok()
     }
 
     /// Repairs headers that `structure.rs` would refuse, and leaves all others as they are. Returns whether the body is
@@ -55,8 +56,10 @@ impl<'a> PartHeaders<'a> {
         }
         self.repair_type(&types, body)?;
 
-        let names: Vec<&str> =
-            encodings.iter().map(|value| encoding_name(&headers::text(value))).collect::<Option<_>>()?;
+        let names: Vec<&str> = encodings
+            .iter()
+            .map(|value| encoding_name(&headers::text(value, &Hints::default())))
+            .collect::<Option<_>>()?;
         // A text body gets its first encoding. For a file, the wrong choice would damage it unnoticed.
         let is_file = dispositions.iter().any(|value| contains(value, "attachment") || contains(value, "name"));
         let is_text_body = !is_file && types.iter().all(|value| is_body_type(value));

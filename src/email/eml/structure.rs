@@ -12,6 +12,7 @@ use mail_parser::Encoding;
 use memchr::memmem;
 
 use super::{
+    charset::Hints,
     content_headers::{ContentHeaders, HeaderError, NO_BOUNDARY, contains},
     fields::{self, HeaderSection, NonHeaderLine, with_crlf},
     transfer_encoding::{decode, decode_base64},
@@ -124,14 +125,21 @@ impl Reader {
     /// forwarded email is one part.
     pub(super) fn read(&mut self, email: &Bytes) -> Result<Vec<Part>, Violation> {
         let mut parts = Vec::new();
-        self.read_part(email, &Position::default(), &mut parts)?;
+        self.read_part(email, &Position::default(), &Hints::of(email), &mut parts)?;
         Ok(parts)
+    }
+
+    /// Like [`read`](Self::read), to find the [`Hints`] themselves.
+    pub(super) fn read_without_hints(&mut self, email: &Bytes) -> Result<Vec<Part>, PartError> {
+        let mut parts = Vec::new();
+        self.read_part(email, &Position::default(), &Hints::default(), &mut parts).map(|()| parts)
     }
 
     /// Like [`read`](Self::read), for an email whose original is never sent.
     pub(super) fn read_to_rebuild(&mut self, email: &Bytes) -> Result<Vec<Part>, PartError> {
         let mut parts = Vec::new();
-        self.read_part(email, &Position { is_rebuilt: true, ..Position::default() }, &mut parts).map(|()| parts)
+        let position = Position { is_rebuilt: true, ..Position::default() };
+        self.read_part(email, &position, &Hints::of(email), &mut parts).map(|()| parts)
     }
 
     /// Converts the parts to drafts, the form in which the policy checks them. Multiparts are skipped, and each
@@ -185,15 +193,21 @@ impl Reader {
         }
         let position = Position { number: part.number.clone(), depth: part.depth + 1, ..Position::default() };
         let mut parts = Vec::new();
-        self.read_part(&email, &position, &mut parts)?;
+        self.read_part(&email, &position, &Hints::of(&email), &mut parts)?;
         Ok(parts)
     }
 
-    fn read_part(&mut self, text: &Bytes, position: &Position, parts: &mut Vec<Part>) -> Result<(), PartError> {
+    fn read_part(
+        &mut self,
+        text: &Bytes,
+        position: &Position,
+        hints: &Hints<'_>,
+        parts: &mut Vec<Part>,
+    ) -> Result<(), PartError> {
         let refused = |reason: &str| PartError::Malformed(violation(&position.number, reason));
         let section = self.read_header_section(text, position).map_err(|reason| refused(&reason))?;
         let default_type = if position.parent == "multipart/digest" { EMAIL_TYPE } else { "text/plain" };
-        let headers = ContentHeaders::read(&section, default_type).map_err(|error| match error {
+        let headers = ContentHeaders::read(&section, default_type, hints).map_err(|error| match error {
             HeaderError::UnsupportedEncoding => {
                 PartError::UnreadableContent(violation(&position.number, &error.to_string()))
             }
@@ -224,14 +238,20 @@ impl Reader {
             depth: position.depth,
         };
         if part.headers.essence.starts_with("multipart/") {
-            return self.read_multipart(part, position, parts);
+            return self.read_multipart(part, position, hints, parts);
         }
         parts.push(part.into_leaf(position)?);
         Ok(())
     }
 
     /// Adds a multipart to `parts`, followed by the parts in it.
-    fn read_multipart(&mut self, mut part: Part, position: &Position, parts: &mut Vec<Part>) -> Result<(), PartError> {
+    fn read_multipart(
+        &mut self,
+        mut part: Part,
+        position: &Position,
+        hints: &Hints<'_>,
+        parts: &mut Vec<Part>,
+    ) -> Result<(), PartError> {
         let refused = |reason: &str| PartError::Malformed(violation(&position.number, reason));
         let body = part.body.clone();
         let headers = &part.headers;
@@ -271,7 +291,7 @@ impl Reader {
         parts.push(part);
         for (index, child) in pieces.parts.into_iter().enumerate() {
             (inner.number, inner.index) = (child_number(&position.number, index), index);
-            self.read_part(&body.slice_ref(child), &inner, parts)?;
+            self.read_part(&body.slice_ref(child), &inner, hints, parts)?;
         }
         Ok(())
     }

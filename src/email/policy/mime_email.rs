@@ -30,6 +30,12 @@ pub mod own_headers {
     /// The headers that a client may set.
     pub(crate) const ALL: [&str; 7] =
         [IDEMPOTENCY_KEY, PRIORITY, TAGS, METADATA, CORRELATION_ID, DOCUMENT_TYPE, SENSITIVE];
+
+    /// Whether this value of [`SENSITIVE`] is a mark. Any but `false` is, since overlooking one would show a secret to
+    /// operators.
+    pub fn is_sensitive_mark(value: &[u8]) -> bool {
+        !postrider_primitives::letter_case::starts_with_ignore_case(value.trim_ascii_start(), "false")
+    }
 }
 
 /// An email as a client has submitted it by SMTP.

@@ -54,7 +54,7 @@ async fn a_damaged_email_is_shown_as_a_mail_client_shows_it() {
         AsyncSmtpTransport::<Tokio1Executor>::builder_dangerous("127.0.0.1").port(smtp.address().port()).build();
     let envelope = Envelope::new(None, vec!["a@example.org".parse().expect("an address")]).expect("an envelope");
     let emails = [
-        "Content-Type: text/plain; charset=utf-8\nContent-Transfer-Encoding: quoted-printable\n\nR=FCckruf",
+        "Content-Type: text/plain; charset=utf-8\nContent-Transfer-Encoding: quoted-printable\n\nR=C3=BCckruf =C3",
         "Subject: =?x-klingon?Q?a?=\n\nRückruf",
         "Content-Transfer-Encoding: base64\n\nUsO8Y2tydWY=\n\n-- \nList",
         "Content-Type: multipart/mixed; boundary=x\n\n--x\nRückruf\n--x--",

@@ -49,6 +49,41 @@ fn a_long_file_name_from_javamail_arrives_decoded() {
 }
 
 #[test]
+fn raw_bytes_in_any_header_have_the_charset_of_the_body() {
+    let name: &[u8] = b"Shop \xa4";
+    let template = "From: NAME <a@shop.example>\nTo: NAME <ada@example.com>\nReply-To: NAME, PL <b@shop.example>\n\
+                    Subject: NAME\nX-Town: NAME\nContent-Type: multipart/mixed; boundary=b\n\n\
+                    --b\nContent-Type: text/plain; charset=iso-8859-15\n\nHello\n\
+                    --b\nContent-Type: text/csv; name=\"NAME.csv\"\n\na;b\n--b--\n";
+    let email = converted(Vec::from_iter(template.split("NAME").map(str::as_bytes)).join(name));
+    let names = [&email.from, &email.to[0], &email.reply_to[0]].map(|mailbox| mailbox.name.clone().unwrap());
+    assert_eq!(names, ["Shop €", "Shop €", "Shop €, PL"]);
+    assert_eq!(
+        [&email.subject, &email.headers[0].value, &email.attachments[0].filename],
+        ["Shop €", "Shop €", "Shop €.csv"]
+    );
+}
+
+#[test]
+fn a_text_without_a_label_is_read_as_in_the_country_of_its_sender() {
+    for (domain, bytes, expected) in [
+        ("com", &b"We have charged \xa349.99"[..], "We have charged £49.99"),
+        ("com", b"\xa3125", "£125"),
+        ("com", b"\xa5500", "¥500"),
+        ("org", b"se\xf1or", "señor"),
+        ("example", b"21\xb0C", "21°C"),
+        ("ai", b"We have charged \xa349.99", "We have charged £49.99"),
+        ("co.uk", b"We have charged \xa349.99", "We have charged £49.99"),
+        ("pl", b"Dzi\xeakujemy za zam\xf3wienie, wysy\xb3ka jutro", "Dziękujemy za zamówienie, wysyłka jutro"),
+        ("ru", b"\xd1\xf7\xe5\xf2", "Счет"),
+        ("com", b"\xc2\xe0\xf8 \xe7\xe0\xea\xe0\xe7 \xee\xf2\xef\xf0\xe0\xe2\xeb\xe5\xed", "Ваш заказ отправлен"),
+    ] {
+        let email = converted([format!("From: a@shop.{domain}\nSubject: ").as_bytes(), bytes, b"\n\n", bytes].concat());
+        assert_eq!([email.subject.as_str(), email.text.as_deref().unwrap().trim_end()], [expected; 2], "{domain}");
+    }
+}
+
+#[test]
 fn every_part_arrives() {
     let gif = encoded("Content-Type: image/gif\nContent-ID: <logo@a>", b"GIF89a\x01\0\x01\0\0\0\0");
     let page = "Content-Type: text/html\n\n<img src=\"cid:logo@a\">";
@@ -205,10 +240,9 @@ fn what_a_mail_client_can_show_is_repaired() {
     let (long_name, cut_name) = (format!("a.{}.csv", "a".repeat(300)), format!("a_{}.csv (text/csv)", "a".repeat(249)));
     let ampersands = format!("\n{}", "&".repeat(220_000));
     for (data, expected, repair) in [
-        (text("; charset=utf-8", b"Gr\xc3\xbcn \xfc"), ["GrÃ¼n ü", "", ""], Some(Repair::Charset)),
-        (text("; charset=utf-8", b"K\xf6ln"), ["Köln", "", ""], Some(Repair::Charset)),
-        (text("; charset=utf-8", b"5 \xe2\x82\r\n"), ["5 ā‚\n", "", ""], Some(Repair::Charset)),
-        (text("; charset=utf-8", b"Caf\xe9"), ["Café", "", ""], Some(Repair::Charset)),
+        (text("; charset=utf-8", b"Gr\xc3\xbcn \xfc"), ["Grün \u{fffd}", "", ""], None),
+        (text("; charset=utf-8", b"5 \xe2\x82\r\n"), ["5 \u{fffd}\n", "", ""], None),
+        (text("; charset=us-ascii", b"Caf\xe9"), ["Café", "", ""], Some(Repair::Charset)),
         (format!("Subject: =?utf-8?Q?K=C3?=\n{TEXT}"), ["Hello\n", "", ""], None),
         (format!("From: =?utf-8?Q?K=C3?= <a@shop.example>\n{TEXT}"), ["Hello\n", "", ""], None),
         ("Content-Type: multipart/alternative\n\nHello".to_owned(), ["Hello\n", "", ""], None),

@@ -278,6 +278,10 @@ fn a_header_without_encoding_is_in_the_charset_of_the_text() {
     let russian = b"Subject: \xcf\xf0\xe8\r\nContent-Type: text/plain; charset=\"windows-1251\"\r\n\r\n\xcf\xf0\xe8";
     let russian = read_bytes(russian.to_vec()).expect("an email");
     assert_eq!((russian.subject.as_str(), russian.text.as_str()), ("При", "При"));
+    let with_euro =
+        b"From: Shop \xa4 <a@b.example>\r\nSubject: Shop \xa4\r\nContent-Type: text/plain; charset=latin9\r\n\r\na";
+    let with_euro = read_bytes(with_euro.to_vec()).expect("an email");
+    assert_eq!([with_euro.subject, with_euro.from.unwrap().name], ["Shop €"; 2]);
     let file = read_bytes(b"Content-Type: application/pdf; name=\"\xdcbersicht.pdf\"\r\n\r\n%PDF-1.4".to_vec());
     assert_eq!(file.expect("an email").attachments[0].filename, "Übersicht.pdf");
 }
@@ -408,8 +412,23 @@ fn each_charset_is_read_by_its_name() {
 }
 
 #[test]
-fn a_label_that_is_unknown_or_violated_counts_as_none() {
-    for (charset, word) in [("x-klingon", "Grüße".as_bytes()), ("utf-8", b"Gr\xfc\xdfe"), ("us-ascii", b"Gr\xfc\xdfe")]
+fn only_a_broken_character_is_replaced() {
+    for (charset, word, expected) in [
+        ("utf-8", &b"Gr\xc3\xbc\xc3 5 \xe2\x82\xac"[..], "Grü\u{fffd} 5 €"),
+        ("utf-8", b"K\xf6ln", "K\u{fffd}ln"),
+        ("shift_jis", b"\x90\xbf\x8b\x81\x8f", "請求\u{fffd}"),
+        ("euc-kr", b"\xbe\xc8\xb3\xe7\xbe", "안녕\u{fffd}"),
+        ("iso-2022-jp", b"\x1b$B@A5a=\x1b(B", "請求\u{fffd}"),
+    ] {
+        let email = read_bytes(in_charset(charset, word)).expect(charset);
+        assert_eq!([email.subject, email.text], [expected; 2], "{charset}");
+    }
+}
+
+#[test]
+fn a_label_that_is_unknown_or_ascii_counts_as_none() {
+    for (charset, word) in
+        [("x-klingon", "Grüße".as_bytes()), ("iso-2022-kr", b"Gr\xfc\xdfe"), ("us-ascii", b"Gr\xfc\xdfe")]
     {
         let email = read_bytes(in_charset(charset, word)).expect(charset);
         assert_eq!([email.subject, email.text], ["Grüße"; 2], "{charset}");
