@@ -10,6 +10,9 @@ use crate::message::{Email, Origin, header_section};
 const SENDGRID_OFF: &str =
     r#"{"filters":{"clicktrack":{"settings":{"enable":0,"enable_text":false}},"opentrack":{"settings":{"enable":0}}}}"#;
 
+/// A longer value is folded, so that its line stays within the 998 bytes of RFC 5322.
+const MAX_UNFOLDED_BYTES: usize = 900;
+
 /// The end of the host names of a vendor's relays, a header of that vendor, and the value that turns tracking off.
 const HEADERS: [(&str, &str, &str); 10] = [
     (".sendgrid.net", "X-SMTPAPI", SENDGRID_OFF),
@@ -77,20 +80,82 @@ pub fn headers_for_relay(host: &str, opt_outs: &BTreeSet<String>) -> String {
 }
 
 /// Adds a header line from a relay's settings to `lines`, the result of [`headers_for_relay`]. A header that is about
-/// tracking gets the value that turns all of it off.
+/// tracking turns all of it off, and keeps its other options.
 pub fn add_untracked(lines: &mut String, line: &str) {
-    let name = line.split(':').next().unwrap_or_default();
-    let line = match HEADERS.iter().find(|(_, known, _)| known.eq_ignore_ascii_case(name)) {
-        Some((_, known, off)) => format!("{known}: {off}\r\n"),
-        None => format!("{line}\r\n"),
+    let (name, value) = line.split_once(':').unwrap_or_default();
+    let Some((_, known, off)) = HEADERS.iter().find(|(_, known, _)| known.eq_ignore_ascii_case(name)) else {
+        return lines.extend([line, "\r\n"]);
     };
-    if !lines.contains(&line) {
-        *lines += &line;
+    let value = with_options(value, off).unwrap_or_else(|| (*off).to_owned());
+    *lines = lines.replace(&format!("{known}: {off}\r\n"), "") + &format!("{known}: {value}\r\n");
+}
+
+/// Sets `options` in the value of a header; `None` unless both are JSON objects.
+fn with_options(value: &str, options: &str) -> Option<String> {
+    let read = |json: &str| serde_json::from_str::<Value>(json).ok().filter(Value::is_object);
+    let mut value = read(value)?;
+    merge(&mut value, read(options)?);
+    let line = escape_non_ascii(&value.to_string());
+    // The line in the settings may have been as long as SMTP allows.
+    Some(if line.len() <= MAX_UNFOLDED_BYTES {
+        line
+    } else {
+        escape_non_ascii(&format!("{value:#}")).replace('\n', "\r\n ")
+    })
+}
+
+fn merge(value: &mut Value, changes: Value) {
+    match (value, changes) {
+        (Value::Object(fields), Value::Object(changes)) => {
+            changes.into_iter().for_each(|(name, change)| merge(fields.entry(name).or_insert(Value::Null), change));
+        }
+        (value, change) => *value = change,
     }
+}
+
+fn escape_non_ascii(json: &str) -> String {
+    let escape = |unit: u16| match u8::try_from(unit) {
+        Ok(byte) if byte.is_ascii() => char::from(byte).to_string(),
+        _ => format!("\\u{unit:04x}"),
+    };
+    json.encode_utf16().map(escape).collect()
 }
 
 fn is_any_off(json: &str, pointers: [&str; 2]) -> bool {
     let json: Value = serde_json::from_str(json).unwrap_or_default();
     let mut options = pointers.iter().filter_map(|pointer| json.pointer(pointer));
     options.any(|option| !option.is_null() && !is_set(&option.to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// The value of the only header that a relay with this line in its settings gets for an untracked email.
+    fn untracked(host: &str, line: &str) -> Value {
+        let mut lines = headers_for_relay(host, &BTreeSet::new());
+        add_untracked(&mut lines, line);
+        assert!(lines.is_ascii() && lines.lines().all(|line| line.len() <= 998), "{lines}");
+        serde_json::from_str(lines.split_once(": ").expect("a header").1).expect("one value")
+    }
+
+    #[test]
+    fn only_tracking_is_turned_off_in_the_options_of_a_relay() {
+        let line = r#"X-MSYS-API: {"options":{"transactional":true,"ip_pool":"r\u00e9sets","open_tracking":true}}"#;
+        let options =
+            json!({"transactional": true, "ip_pool": "résets", "open_tracking": false, "click_tracking": false});
+        for host in ["smtp.sparkpostmail.com", "relay.example"] {
+            assert_eq!(untracked(host, line), json!({"options": options}), "{host}");
+        }
+
+        let off: Value = serde_json::from_str(SENDGRID_OFF).expect("JSON");
+        let pool = "p".repeat(960);
+        let value = untracked("smtp.sendgrid.net", &format!(r#"x-smtpapi: {{"ip_pool":"{pool}"}}"#));
+        assert_eq!(value, json!({"ip_pool": pool, "filters": off["filters"]}));
+        for unreadable in ["X-SMTPAPI: on", r#"X-SMTPAPI: {"filters":1}"#] {
+            assert_eq!(untracked("smtp.sendgrid.net", unreadable), off, "{unreadable}");
+        }
+    }
 }
