@@ -82,6 +82,8 @@ pub enum DomainCoverage {
     /// The answer lists some of them, or none.
     #[default]
     Some,
+    /// The answer is the first page of a longer list.
+    FirstPage,
     All,
     /// The key may not ask for them.
     Forbidden,

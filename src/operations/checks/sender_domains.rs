@@ -20,6 +20,9 @@ const UNKNOWN_SENDERS: &str = "the account's senders cannot all be read, so an e
 const UNVALIDATED_SENDER: &str =
     "the provider has not validated this sender, and may accept and discard its emails. So it is no backup for them";
 
+const BEYOND_FIRST_PAGE: &str =
+    "the account has more domains than a check reads; a test email shows whether this one may send";
+
 /// Adds steps about the sender domains to a passed check. It fails only if the account can send none of the emails that
 /// the policies allow. Otherwise it still passes, and notes each domain of the settings that may not send. Other domains
 /// do not count, since accounts often keep some that are not in use. If the key may not ask, the check is inconclusive.
@@ -45,6 +48,8 @@ pub(super) fn with_domain_steps(mut check: Check, sender: Option<&EmailAddress>,
         if let Some(fault) = fault(&check.domains, domain) {
             check.steps.push(lacking_domain(domain, &fault));
             check.domains.lacking.push(domain.to_owned());
+        } else if is_beyond_first_page(&check.domains, domain) {
+            check.steps.push(warning(&format!("domain {domain}"), StepResult::Inconclusive, BEYOND_FIRST_PAGE));
         }
     }
     check
@@ -125,7 +130,9 @@ fn unlisted_step(coverage: DomainCoverage, configured: &ConfiguredDomains) -> Op
             "the key may not list the sender domains; a test email shows whether they may send"
         }
         DomainCoverage::Unanswered => "the provider did not answer the request for the sender domains",
-        DomainCoverage::Forbidden | DomainCoverage::Some | DomainCoverage::All => return None,
+        DomainCoverage::Forbidden | DomainCoverage::Some | DomainCoverage::FirstPage | DomainCoverage::All => {
+            return None;
+        }
     };
     Some(CheckStep::new("domains", StepResult::Inconclusive, detail))
 }
@@ -140,6 +147,11 @@ fn needed_domains<'a>(check: &Check, configured: &'a ConfiguredDomains, settings
     let needs_all = settings.chains.len() <= 1 || check.accepts_anyway || lacks_all_named;
     let domains = configured.named.iter().map(String::as_str).filter(|name| !name.starts_with('*'));
     domains.filter(|name| needs_all || account.unusable.iter().any(|(domain, _)| domain == name)).collect()
+}
+
+fn is_beyond_first_page(domains: &SenderDomains, name: &str) -> bool {
+    domains.coverage == DomainCoverage::FirstPage
+        && !domains.usable.iter().any(|domain| domain.eq_ignore_ascii_case(name))
 }
 
 /// Why the account cannot send from a domain, or from any that a wildcard matches. `None` if it can, or may be able to.

@@ -239,8 +239,11 @@ impl Api for Mailgun {
 /// Reads the list of domains. The sandbox domain does not count, since it cannot send to everybody.
 fn sender_domains(list: &serde_json::Value, region_advice: &'static str) -> SenderDomains {
     let items = list["items"].as_array().map(Vec::as_slice).unwrap_or_default();
-    let is_complete = list["total_count"].as_u64() == Some(items.len() as u64);
-    let coverage = if is_complete { DomainCoverage::All } else { DomainCoverage::Some };
+    let coverage = match list["total_count"].as_u64() {
+        Some(total) if total == items.len() as u64 => DomainCoverage::All,
+        Some(_) => DomainCoverage::FirstPage,
+        None => DomainCoverage::Some,
+    };
     let mut domains = SenderDomains::with_coverage(coverage);
     for domain in items {
         let Some(name) = domain["name"].as_str().filter(|name| !is_sandbox(name)) else { continue };

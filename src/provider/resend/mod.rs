@@ -143,8 +143,8 @@ impl Api for Resend {
 /// verified, or has a temporary failure, may still be able to send.
 fn sender_domains(list: &Value) -> SenderDomains {
     let mut domains = SenderDomains::default();
-    if list["data"].is_array() && list["has_more"] != true {
-        domains.coverage = DomainCoverage::All;
+    if list["data"].is_array() {
+        domains.coverage = if list["has_more"] == true { DomainCoverage::FirstPage } else { DomainCoverage::All };
     }
     for domain in list["data"].as_array().into_iter().flatten() {
         let fault = match domain["status"].as_str() {

@@ -98,6 +98,25 @@ async fn a_domain_that_the_settings_do_not_name_fails_only_if_no_other_may_send(
 }
 
 #[tokio::test]
+async fn a_check_says_that_it_cannot_tell_about_a_domain_beyond_the_first_page() {
+    let mut of_mailgun = mailgun(&[("shop.example", "active")]);
+    of_mailgun["total_count"] = json!(51);
+    let mut of_resend = resend(&[("shop.example", "verified")]);
+    of_resend["has_more"] = json!(true);
+    for (kind, first_page) in [("mailgun", of_mailgun), ("resend", of_resend)] {
+        let peer = HttpPeer::start(&[Behaviour::Answer(response(200, "", &first_page.to_string()))]).await;
+        let peer = peer.scripting_checks();
+        let setup = Setup::new().set("policy.sender_domains", vec!["shop.example", "other.example"]);
+        let app = TestApp::start(&setup.api("mail", kind, &peer.base())).await;
+        let tested = test(&app, "mail", "", "").await.unwrap().remove(0);
+        let steps = tested.steps.iter().filter(|step| step.detail.contains("a test email shows"));
+        assert_eq!(Vec::from_iter(steps.map(|step| step.name.as_str())), ["domain other.example"], "{kind}");
+        assert!(!tested.failed, "{kind}");
+        app.finish().await;
+    }
+}
+
+#[tokio::test]
 #[ignore = "slow"]
 async fn a_backup_that_cannot_send_is_failing_and_one_that_may_not_ask_is_unknown() {
     let (scopes, account) = ((200, json!({"scopes": ["mail.send"]})), (200, json!({})));
