@@ -104,8 +104,8 @@ fn idempotency_key(draft: &MimeDraft, data: &[u8]) -> Option<IdempotencyKey> {
         is_marked_by_caller: draft.request.sensitive,
         // A mail library takes a refusal for a failure, so a true retry must succeed.
         needs_body: false,
-        lifetime: draft.has_resend_key.then_some(RESEND_KEY_LIFETIME),
-        max_owner_age: None,
+        lifetime: None,
+        max_owner_age: draft.has_resend_key.then_some(RESEND_KEY_LIFETIME),
     })
 }
 

@@ -1,6 +1,7 @@
 //! Values from users' data get the same repairs on every way in, and the history names them.
 
 use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_email::message::MessageId;
 use postrider_proto::v1::{Attachment, Status};
 use postrider_test_support::{
     app::TestApp,
@@ -12,6 +13,7 @@ use postrider_test_support::{
 use serde_json::json;
 
 use super::sql_intake::accept::{accept, called_now};
+use time::OffsetDateTime;
 
 async fn start() -> (TestApp, SmtpServer) {
     let relay = SmtpServer::start(SmtpOptions::default()).await.unwrap();
@@ -166,10 +168,28 @@ async fn an_email_by_smtp_keeps_its_long_addresses_and_names_its_removed_instruc
     assert_eq!(client.send("shop@example.com", &[&long], email(2)).await, id);
     let with_instruction = format!("X-Mailgun-Recipient-Variables: {{}}\r\n{}", email(3));
     assert_eq!(client.send("shop@example.com", &[&long], with_instruction).await, id, "a duplicate is not refused");
-    let lasts_a_day = "idempotency where expires_at - now() between '23 hours' and '25 hours'";
-    assert_eq!(app.database.count(lasts_a_day).await, 1, "Resend's key");
     let (history, mime) = sent(&app, &relay, &id).await;
     assert!(history.ends_with("[repaired: removed X-SES-CONFIGURATION-SET]"), "{history}");
     assert!(mime.contains(&format!("Reply-To: {long}")), "{mime}");
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn resends_key_lasts_a_day_by_smtp_too_even_if_its_email_has_ended_unsent() {
+    let (app, _relay) = start().await;
+    let mut client = SmtpClient::connect(app.submission_address()).await;
+    let email = "From: shop@example.com\r\nResend-Idempotency-Key: welcome/2\r\n\r\nHello.\r\n";
+    let id = client.send("shop@example.com", &["ada@example.org"], email).await;
+    app.wait_for(&id, Status::SuccessSent).await;
+    let status = format!("update event set status = 'EXPIRED' where message_id = '{id}' and status is not null");
+    app.database.execute(&status).await;
+    assert_eq!(client.send("shop@example.com", &["ada@example.org"], email).await, id);
+    app.database.execute(&status.replace("EXPIRED", "SUCCESS_SENT")).await;
+
+    let earlier = MessageId::new_at(OffsetDateTime::now_utc() - time::Duration::hours(25));
+    app.database.execute(&format!("update idempotency set message_id = '{earlier}'")).await;
+    let second = client.send("shop@example.com", &["ada@example.org"], email).await;
+    assert!(second != id && second != earlier.to_string());
+    app.wait_for(&second, Status::SuccessSent).await;
     app.finish().await;
 }

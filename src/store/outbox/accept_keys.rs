@@ -183,8 +183,7 @@ struct KeyOwner {
 impl KeyOwner {
     /// Whether a request may use this message's key for another email.
     fn gives_way_to(&self, key: &IdempotencyKey, now: OffsetDateTime) -> bool {
-        let is_too_old = key.max_owner_age.is_some_and(|age| self.id.time() + age <= now);
-        self.is_key_expired || (is_too_old && !self.status.is_some_and(Status::is_queued))
+        self.is_key_expired || key.max_owner_age.is_some_and(|age| self.id.time() + age <= now)
     }
 
     /// Decides whether a request with this message's key is a duplicate or reuses the key.
