@@ -4,7 +4,7 @@
 package main
 
 //go:generate go build -o bin/ tool
-//go:generate protoc -I proto --plugin=bin/protoc-gen-go --plugin=bin/protoc-gen-go-grpc --go_out=. --go-grpc_out=. postrider/v1/email.proto postrider/v1/email_service.proto
+//go:generate protoc -I proto --plugin=bin/protoc-gen-go --plugin=bin/protoc-gen-go-grpc --go_out=. --go-grpc_out=. postrider/v1/email.proto postrider/v1/email_service.proto postrider/v1/operator_service.proto
 
 import (
 	"context"

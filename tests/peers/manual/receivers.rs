@@ -10,6 +10,7 @@ use postrider_test_support::{
     program::run,
 };
 use serde_json::{Value, json};
+use tempfile::TempDir;
 use time::OffsetDateTime;
 use tokio::{
     io::{AsyncBufReadExt as _, BufReader, Lines},
@@ -22,21 +23,22 @@ use crate::peers::foreign;
 const PAGE: &str = "docs/events.md";
 const HEADERS: [&str; 3] = ["webhook-id", "webhook-timestamp", "webhook-signature"];
 
-/// The language of each receiver, the command that runs its text, and its file.
-const RECEIVERS: [(&str, [&str; 3], &str); 2] = [
-    ("javascript", ["node", "--input-type=module", "--eval"], "deploy/examples/node/receive-webhook.js"),
-    ("python", [PYTHON, "-I", "-c"], "deploy/examples/python/receive_webhook.py"),
+/// The language of each receiver, and its file.
+const RECEIVERS: [(&str, &str); 3] = [
+    ("javascript", "deploy/examples/node/receive-webhook.js"),
+    ("python", "deploy/examples/python/receive_webhook.py"),
+    ("go", "deploy/examples/go/receiver/main.go"),
 ];
 
 #[test]
 fn the_page_links_to_each_receiver() {
-    for (_, _, file) in RECEIVERS {
+    for (_, file) in RECEIVERS {
         assert!(read(PAGE).contains(&format!("(../{file})")), "{file}");
     }
 }
 
 #[tokio::test]
-#[ignore = "needs python and node"]
+#[ignore = "needs python, node and go"]
 async fn after_an_event_a_receiver_asks_for_the_original_until_it_is_not_pending() {
     let secret = "A".repeat(32);
     let key = WebhookSecret::parse(&secret).expect("a secret");
@@ -51,9 +53,10 @@ async fn after_an_event_a_receiver_asks_for_the_original_until_it_is_not_pending
         copy,
         original("EMAIL_RESULT_DELIVERED"),
     ];
-    for (language, words, file) in RECEIVERS {
+    for (language, file) in RECEIVERS {
+        let program = Program::prepare(language, file).await;
         let mut postrider = HttpPeer::start(&answers).await;
-        let mut command = receiver_command(words, file, &secret, &postrider.base());
+        let mut command = program.command(&secret, &postrider.base());
         command.env("POSTRIDER_API_KEY", "the-key");
         let mut receiver = Receiver::start(command).await;
         receiver.expect_accepted(&Request::signed(&key, 0, &event.to_string())).await;
@@ -76,8 +79,9 @@ pub(super) async fn check(secret: &str, real: &Received, address: &str) {
     let key = WebhookSecret::parse(secret).expect("a secret");
     let headers = HEADERS.map(|name| real.header(name).expect(name).to_owned());
     let real = Request { headers, body: String::from_utf8(real.body.clone()).expect("UTF-8") };
-    for (language, words, file) in RECEIVERS {
-        let command = |secret: &str| receiver_command(words, file, secret, address);
+    for (language, file) in RECEIVERS {
+        let program = Program::prepare(language, file).await;
+        let command = |secret: &str| program.command(secret, address);
         let without_secret = run(command("")).await;
         assert!(without_secret.code != 0 && without_secret.err.contains("is empty"), "{without_secret:?}");
 
@@ -98,11 +102,38 @@ pub(super) async fn check(secret: &str, real: &Received, address: &str) {
     }
 }
 
-fn receiver_command(words: [&str; 3], file: &str, secret: &str, address: &str) -> Command {
-    let mut command = foreign(words[0]);
-    command.args(&words[1..]).arg(read(file)).env("PORT", "0").env("WEBHOOK_SECRET", secret);
-    command.env("POSTRIDER_ADDRESS", address).env_remove("POSTRIDER_API_KEY").env("no_proxy", "*");
-    command
+/// A receiver that is ready to run.
+struct Program {
+    words: Vec<String>,
+    /// It has the program, if that is compiled.
+    _folder: TempDir,
+}
+
+impl Program {
+    async fn prepare(language: &str, file: &str) -> Self {
+        let folder = tempfile::tempdir().expect("a folder");
+        let text = read(file);
+        let compiled = folder.path().join("receiver").display().to_string();
+        let words = match language {
+            "javascript" => vec!["node", "--input-type=module", "--eval", &text],
+            "python" => vec![PYTHON, "-I", "-c", &text],
+            _ => {
+                std::fs::write(folder.path().join("main.go"), &text).expect("the file is written");
+                let mut go = foreign("go");
+                go.args(["build", "-o", &compiled, "main.go"]).current_dir(folder.path()).env("CGO_ENABLED", "0");
+                assert!(go.status().await.expect("go runs").success(), "the receiver compiles");
+                vec![compiled.as_str()]
+            }
+        };
+        Self { words: words.into_iter().map(str::to_owned).collect(), _folder: folder }
+    }
+
+    fn command(&self, secret: &str, address: &str) -> Command {
+        let mut command = foreign(&self.words[0]);
+        command.args(&self.words[1..]).env("PORT", "0").env("WEBHOOK_SECRET", secret);
+        command.env("POSTRIDER_ADDRESS", address).env_remove("POSTRIDER_API_KEY").env("no_proxy", "*");
+        command
+    }
 }
 
 fn wrong_requests(key: &WebhookSecret, body: &str) -> [(&'static str, Request); 9] {
