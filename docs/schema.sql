@@ -287,12 +287,9 @@ declare
 begin
     -- Around midnight, two calls change different rows of the same month. So the row's lock is not enough.
     perform pg_advisory_xact_lock('provider_daily_count'::regclass::oid::integer, hashtext(provider_name));
-    -- An older version takes only the row's lock.
-    insert into provider_daily_count as known (provider, day, recipients)
+    insert into provider_daily_count (provider, day, recipients)
     values (provider_name, today, 0)
-    on conflict (provider, day) do update
-    set recipients = known.recipients
-    where false;
+    on conflict (provider, day) do nothing;
 
     usage := plan_usage(provider_name, limits, at);
     changed := usage;
@@ -431,27 +428,6 @@ $$;
 
 COMMENT ON FUNCTION postrider.enqueue_webhooks(client_name text, is_status boolean, kinds text[], max_events bigint) IS 'Queues webhooks for the events after the cursor of a client, and advances that cursor.';
 
-CREATE FUNCTION postrider.erase_metadata() RETURNS trigger
-    LANGUAGE plpgsql
-    AS $$
-begin
-    new.metadata := '';
-    return new;
-end
-$$;
-
-COMMENT ON FUNCTION postrider.erase_metadata() IS 'A trigger that erases the metadata of a message with its tags. Only 0.17.0 needs it.';
-
-CREATE FUNCTION postrider.final_columns(status postrider.status, rounds integer, attempts integer, last_attempt_at timestamp with time zone, last_class postrider.class, last_provider text, last_code text, last_provider_message_id text) RETURNS TABLE(status postrider.status, finished_at timestamp with time zone, rounds integer, attempts integer, last_attempt_at timestamp with time zone, last_class postrider.class, last_provider text, last_code text, last_provider_message_id text)
-    LANGUAGE sql STABLE PARALLEL SAFE
-    AS $$
-    select
-        status, now(), rounds, attempts, last_attempt_at, last_class, last_provider, last_code, last_provider_message_id
-    where status in ('EXPIRED', 'CANCELED', 'SUCCESS_SENT')
-$$;
-
-COMMENT ON FUNCTION postrider.final_columns(status postrider.status, rounds integer, attempts integer, last_attempt_at timestamp with time zone, last_class postrider.class, last_provider text, last_code text, last_provider_message_id text) IS 'The columns of the event that finishes a message. Returns no row unless the status is SUCCESS_SENT, EXPIRED or CANCELED.';
-
 CREATE FUNCTION postrider.find_webhook_cursor(log_name text) RETURNS TABLE(row_address tid, "position" bigint)
     LANGUAGE sql STABLE
     AS $$
@@ -463,15 +439,6 @@ CREATE FUNCTION postrider.find_webhook_cursor(log_name text) RETURNS TABLE(row_a
 $$;
 
 COMMENT ON FUNCTION postrider.find_webhook_cursor(log_name text) IS 'The cursor of a log of events. It stays fast while vacuum is held back.';
-
-CREATE FUNCTION postrider.interrupted_attempt(begun_at timestamp with time zone, round integer) RETURNS TABLE(started_at timestamp with time zone, round integer, class postrider.class, scope postrider.scope, code text)
-    LANGUAGE sql STABLE PARALLEL SAFE
-    AS $$
-    select begun_at, round, 'OUTCOME_UNKNOWN'::class, 'WIRE'::scope, 'takeover'
-    where begun_at is not null
-$$;
-
-COMMENT ON FUNCTION postrider.interrupted_attempt(begun_at timestamp with time zone, round integer) IS 'The attempt that a lost lease has interrupted. It counts like a connection that was lost before the answer. Returns no row if no attempt had begun.';
 
 CREATE FUNCTION postrider.is_canceled_unsent(id uuid) RETURNS boolean
     LANGUAGE plpgsql STABLE
@@ -899,46 +866,6 @@ $$;
 
 COMMENT ON FUNCTION postrider.record_ended_demotions() IS 'A trigger that copies the demotions that have ended to ended_demotion.';
 
-CREATE FUNCTION postrider.record_restore() RETURNS void
-    LANGUAGE sql
-    AS $$
-    with held as materialized (
-        select id, status, ask_first or begun_at is not null as ask_first
-        from pending
-        where is_held(pending)
-            and not is_scheduled(pending)
-        order by id
-        for update
-    ),
-    updated as (
-        update pending
-        set
-            unknown_since = coalesce(unknown_since, now()),
-            status = case when attempts = 0 then 'NOT_YET_SENT' else 'REQUIRED_RESEND' end::status,
-            token = null,
-            begun_at = null,
-            ask_first = held.ask_first,
-            provider = case when held.ask_first then provider end
-        from held
-        where pending.id = held.id
-        returning pending.id, held.status as status_before, pending.status, rounds, open_recipients
-    ),
-    history as (
-        insert into event (message_id, at, kind, round, provider, class, scope, code, detail, offered)
-        select
-            id, now(), 'TAKEOVER', rounds, '', 'OUTCOME_UNKNOWN', 'WIRE', 'restored',
-            'the original database may have sent it since the backup', open_recipients
-        from updated
-    )
-    insert into tally (day, status, n)
-    select change.day, change.status, sum(change.n)
-    from updated
-    cross join tally_change(updated.id, updated.status_before, updated.status) as change
-    group by change.day, change.status
-$$;
-
-COMMENT ON FUNCTION postrider.record_restore() IS 'Gives each held message an unknown outcome, unless its send_at is still ahead.';
-
 CREATE FUNCTION postrider.send_at_of(wanted uuid) RETURNS timestamp with time zone
     LANGUAGE plpgsql STABLE
     SET plan_cache_mode TO 'force_custom_plan'
@@ -971,19 +898,6 @@ CREATE FUNCTION postrider.server_errors(id uuid, min_id uuid, max_id uuid) RETUR
 $_$;
 
 COMMENT ON FUNCTION postrider.server_errors(id uuid, min_id uuid, max_id uuid) IS 'The retried attempts with HTTP 500, 408, an error in a 2xx, or a 503 after the request was passed on. Null recipients: all.';
-
-CREATE FUNCTION postrider.set_paused_since() RETURNS trigger
-    LANGUAGE plpgsql
-    AS $$
-begin
-    if tg_op = 'INSERT' or new.paused <> old.paused then
-        new.paused_since := case when new.paused then now() end;
-    end if;
-    return new;
-end
-$$;
-
-COMMENT ON FUNCTION postrider.set_paused_since() IS 'A trigger that records when a lane was paused. Only 0.17.0 needs it.';
 
 CREATE FUNCTION postrider.set_provider_times() RETURNS trigger
     LANGUAGE plpgsql
@@ -1276,26 +1190,6 @@ CREATE FUNCTION postrider.unsent_recipients(id uuid, recipient_count integer, mi
 $$;
 
 COMMENT ON FUNCTION postrider.unsent_recipients(id uuid, recipient_count integer, min_id uuid, max_id uuid) IS 'The recipients of a message that no provider has accepted, each with its last outcome and the provider of that.';
-
-CREATE FUNCTION postrider.unsent_without_copy(wanted uuid) RETURNS smallint[]
-    LANGUAGE plpgsql STABLE
-    SET plan_cache_mode TO 'force_custom_plan'
-    AS $$
-begin
-    if not exists (select from copy_family(wanted) where replaces is distinct from '{}') then
-        return null;
-    end if;
-    return without_copy(wanted, array(
-        select recipient::smallint
-        from message
-        cross join unsent_recipients(wanted, cardinality(message.recipients), wanted, wanted)
-        where message.id = wanted
-        order by recipient
-    ));
-end
-$$;
-
-COMMENT ON FUNCTION postrider.unsent_without_copy(wanted uuid) IS 'The recipients that no provider has accepted, and for whom no copy replaces the message. Null if no copy replaces it for anybody.';
 
 CREATE FUNCTION postrider.webhook_work(client_name text, status_kinds text[], subscription_length interval, staged_since timestamp with time zone, delivery_from bigint, status_from bigint, due_from timestamp with time zone, OUT to_enqueue boolean, OUT to_subscribe boolean, OUT to_publish boolean, OUT next_due_in_seconds double precision, OUT next_delivery_from bigint, OUT next_status_from bigint, OUT next_due_from timestamp with time zone) RETURNS record
     LANGUAGE plpgsql
@@ -2444,13 +2338,9 @@ CREATE INDEX webhook_queue_due ON postrider.webhook_queue USING btree (client, d
 
 CREATE INDEX withheld_bounce_awaiting_outcome ON postrider.withheld_bounce USING btree (message_id) WHERE (detail IS NOT NULL);
 
-CREATE TRIGGER erase_metadata BEFORE UPDATE OF tags ON postrider.message FOR EACH ROW WHEN ((new.tags = '{}'::text[])) EXECUTE FUNCTION postrider.erase_metadata();
-
 CREATE TRIGGER keep_to_count BEFORE UPDATE OF content ON postrider.message FOR EACH ROW WHEN (((old.to_count IS NULL) AND (cardinality(old.recipients) > 1))) EXECUTE FUNCTION postrider.keep_to_count();
 
 CREATE TRIGGER record_ended_demotions AFTER UPDATE OF demotions ON postrider.provider_state FOR EACH ROW WHEN ((new.demotions <> old.demotions)) EXECUTE FUNCTION postrider.record_ended_demotions();
-
-CREATE TRIGGER set_paused_since BEFORE INSERT OR UPDATE ON postrider.lane FOR EACH ROW EXECUTE FUNCTION postrider.set_paused_since();
 
 CREATE TRIGGER set_put_back_at BEFORE UPDATE ON postrider.provider_state FOR EACH ROW WHEN ((new.put_back_at_version <> old.put_back_at_version)) EXECUTE FUNCTION postrider.set_put_back_at();
 

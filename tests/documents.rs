@@ -151,7 +151,7 @@ async fn documented_queries_run() {
 #[test]
 fn every_column_of_the_view_is_described() {
     let page = read("docs/reference.md");
-    for line in read("tests/released/v22/lists/view.txt").lines() {
+    for line in read("tests/released/v24/lists/view.txt").lines() {
         let (column, _) = line.split_once(' ').expect("a column and its type");
         assert!(page.contains(&format!("`{column}`")), "{column}");
     }

@@ -13,8 +13,8 @@ pub(super) fn parser(seconds: RangeInclusive<u64>) -> impl TypedValueParser<Valu
 }
 
 fn parse(text: &str, seconds: &RangeInclusive<u64>) -> Result<Duration, String> {
-    let duration = text.parse().map(Duration::from_secs).or_else(|_| humantime::parse_duration(text));
-    let duration = duration.map_err(|_| "expected seconds, or a duration such as 30s or 2m")?;
+    let duration = text.parse().map(Duration::from_secs).ok().or_else(|| postrider_primitives::duration::parse(text));
+    let duration = duration.ok_or("expected seconds, or a duration such as 30s or 2m")?;
     if duration < Duration::from_secs(*seconds.start()) || duration > Duration::from_secs(*seconds.end()) {
         return Err(format!("{text} is not in {seconds:?} seconds"));
     }

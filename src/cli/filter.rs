@@ -223,9 +223,7 @@ async fn require_support(
     service: &ConnectionOptions,
     client: &mut OperatorClient,
 ) -> Result<(), CommandError> {
-    let has_due_time = filter.due_after.is_some() || filter.due_before.is_some();
-    let is_about_departure = filter.late.is_some() || filter.by_backup;
-    if !filter.copies && filter.priority == 0 && !has_due_time && !is_about_departure {
+    if filter.late.is_none() && !filter.by_backup {
         return Ok(());
     }
     let needed = version::NUMBER;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use postrider_monitoring::wording;
+use postrider_primitives::duration;
 use postrider_proto::v1::{
     ChainQueue, DeliveryCount, DeliveryOverview, GetOverviewRequest, GetOverviewResponse, Lane, ListLanesRequest,
     ListLanesResponse, OldestDue, Priority, RunningVersion, SetLaneModeRequest,
@@ -162,7 +163,7 @@ fn lane_row(lane: &Lane) -> [String; 9] {
 
 /// Formats a duration in whole seconds. Anything shorter than a second is shown as `1s`.
 fn whole_seconds(duration: Duration) -> String {
-    humantime::format_duration(Duration::from_secs(duration.as_secs().max(1))).to_string()
+    duration::format(Duration::from_secs(duration.as_secs().max(1)))
 }
 
 /// Show the messages by status, the emails of each client, and the deliveries.

@@ -96,7 +96,6 @@ impl ReportCommand {
         let by = Vec::from_iter(by.iter().map(Grouping::to_string));
         let zone = self.read_zone()?;
         let given = self.filter.read_in(&zone)?;
-        let needs_support = self.zone.is_some() || given.late.is_some() || given.by_backup;
         let filter = MessageFilter {
             due_after: given.due_after.or(given.accepted_after),
             due_before: given.due_before.or(given.accepted_before),
@@ -108,16 +107,10 @@ impl ReportCommand {
         let within = self.within.and_then(|within| within.try_into().ok());
         let time_zone = zone.name().to_owned();
         let request = GetReportRequest { filter: Some(filter), group_by: by.clone(), within, time_zone };
-        let report = self.read(&mut self.service.connect_as_operator().await?, request, &zone).await;
+        let report = self.read(&mut self.filter.connect(&self.service).await?, request, &zone).await;
         output::clear_progress();
 
         let report = report?;
-        // A process of 0.18.0 ignores these options, and its answer names no zone.
-        if needs_support && report.time_zone.is_empty() {
-            return Err(CommandError::other(
-                "the service does not know --zone, --late and --by-backup: upgrade it first",
-            ));
-        }
         match self.output {
             ListFormat::Text => output::print_result(&table(&by, &report))?,
             ListFormat::Csv => output::print_file(&csv(&by, &report))?,

@@ -321,7 +321,7 @@ impl SelectedMessages {
         let mut all = Self::default();
         while let Some(batch) = self.next_batch(service, client).await? {
             let changed = dry_run(client, Selected::selection(&batch)).await?;
-            let (changed, skipped) = changed.checked()?.split(batch);
+            let (changed, skipped) = changed.split(batch);
             all.found.extend(changed);
             all.skipped.extend(skipped);
             output::show_progress(&format!("{} counted …", all.found.len()));

@@ -89,7 +89,7 @@ pub use server::{PlainText, Server, ServerTls};
 pub use server_verifier::{ServerVerifier, explain_certificate, is_ca_certificate, is_for_another_name};
 pub use sql_intake::{IntakeReader, IntakeSource};
 pub use submission::Submission;
-pub use text_file::{EncodingError, decode_text, find_typographic};
+pub use text_file::{EncodingError, decode_text, decode_text_lossy, find_typographic};
 pub use webhook::{EventFormat, Webhook};
 
 use reader::{SettingsProblems, SettingsReader, Table, section, source, source::Environment};

@@ -1,7 +1,7 @@
 //! Decodes text files. Also finds typographic characters, such as curly quotes, that word processors put into TOML and
 //! JSON.
 
-use std::{fs, io, path::Path};
+use std::{borrow::Cow, fs, io, path::Path};
 
 use encoding_rs::UTF_8;
 
@@ -23,14 +23,21 @@ pub(crate) fn read_text(file: &Path) -> io::Result<String> {
 /// Decodes UTF-8, or the UTF-16 that a byte-order mark names. Removes the mark.
 pub fn decode_text(bytes: &[u8]) -> Result<String, EncodingError> {
     let (text, encoding, is_malformed) = UTF_8.decode(bytes);
-    if text.contains('\0') {
-        return Err(EncodingError::Null);
-    }
+    let text = without_null(text)?;
     if is_malformed {
         let line = text.chars().take_while(|c| *c != char::REPLACEMENT_CHARACTER).filter(|c| *c == '\n').count() + 1;
         return Err(EncodingError::Invalid(line, encoding.name()));
     }
-    Ok(text.into_owned())
+    Ok(text)
+}
+
+/// Like [`decode_text`], but replaces each invalid character by U+FFFD.
+pub fn decode_text_lossy(bytes: &[u8]) -> Result<String, EncodingError> {
+    without_null(UTF_8.decode(bytes).0)
+}
+
+fn without_null(text: Cow<'_, str>) -> Result<String, EncodingError> {
+    if text.contains('\0') { Err(EncodingError::Null) } else { Ok(text.into_owned()) }
 }
 
 /// Explains a syntax error at `error_offset` (in bytes) if a word processor caused it. The explanation names the curly

@@ -137,7 +137,7 @@ impl<'a> ChainRoute<'a> {
         });
         let label = labels.min()?;
         let strength = main.iter().map(|provider| provider.strength_for(scope)).min()?;
-        let are_working = main.iter().any(|provider| provider.is_working());
+        let are_working = main.iter().any(|provider| provider.is_ready());
         let are_unreliable =
             strength.is_some() || main.iter().all(|one| one.fails_for_all_senders && !one.fails_for_one_call());
         Some(Senders { flow, label, strength, are_working, are_unreliable })

@@ -4,6 +4,7 @@ pub mod backoff;
 pub mod blocking;
 pub mod byte_budget;
 pub mod domain;
+pub mod duration;
 pub mod file_watch;
 pub mod jq;
 pub mod letter_case;

@@ -16,7 +16,10 @@
 
 use std::time::Duration;
 
-use postrider_email::delivery::{Attempt, Check, DomainCoverage, HealthCause, OutcomeClass, ReplyClass, StepResult};
+use postrider_email::{
+    delivery::{Attempt, Check, DomainCoverage, HealthCause, OutcomeClass, ReplyClass, StepResult},
+    message::MIN_CLOCK_STEP,
+};
 use time::OffsetDateTime;
 
 use super::{AccountFinding, Evidence, Failure, FailureKind};
@@ -165,6 +168,12 @@ impl Evidence {
     pub fn forget_outage(&mut self) {
         self.seen.failed_check = None;
         self.seen.failed_email.take_if(|(kind, _)| *kind == FailureKind::Outage);
+    }
+
+    /// Whether something is recorded for a time well after `now`, since the clock was ahead then.
+    pub fn is_from_future(&self, now: OffsetDateTime) -> bool {
+        let failed_at = self.last_failed_email().map(|(_, at)| at);
+        [self.checked_at(), self.accepted_at(), failed_at].into_iter().flatten().any(|at| at > now + MIN_CLOCK_STEP)
     }
 
     pub fn forget_refused_test_email(&mut self) {

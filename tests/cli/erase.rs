@@ -2,6 +2,7 @@
 
 use std::time::{Duration, SystemTime};
 
+use postrider_primitives::rfc3339;
 use postrider_test_support::caller::until;
 use serde_json::{Value, json};
 
@@ -120,7 +121,7 @@ async fn erase_takes_filters_or_ids() {
     };
     send("--tag customer-1 --subject Invoice --wait").await;
     let others = [send("--tag customer-2 --wait").await, send("--tag customer-2 --wait").await];
-    let soon = humantime::format_rfc3339_seconds(SystemTime::now() + Duration::from_secs(3600));
+    let soon = rfc3339::seconds((SystemTime::now() + Duration::from_secs(3600)).into()).unwrap();
     send(&format!("--tag customer-1 --send-at {soon}")).await;
 
     let preview = program.run(["erase", "--tag", "customer-1", "--dry-run"]).await;

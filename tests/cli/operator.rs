@@ -3,6 +3,7 @@
 use std::time::{Duration, SystemTime};
 
 use postrider_devtools::sandbox::http::Fault;
+use postrider_primitives::rfc3339;
 use postrider_test_support::program::Program;
 use serde_json::Value;
 
@@ -119,7 +120,7 @@ async fn list_searches_and_shows_recipient_subject_and_delivery() {
 }
 
 fn in_an_hour() -> String {
-    humantime::format_rfc3339_seconds(SystemTime::now() + Duration::from_secs(3_600)).to_string()
+    rfc3339::seconds((SystemTime::now() + Duration::from_secs(3_600)).into()).unwrap()
 }
 
 #[tokio::test]

@@ -3,6 +3,7 @@
 use std::time::{Duration, SystemTime};
 
 use postrider_config::KeyHash;
+use postrider_primitives::rfc3339;
 use postrider_test_support::program::{NOBODY, Program};
 use serde_json::{Value, json};
 
@@ -17,7 +18,7 @@ async fn a_key_with_the_scope_list_lists_its_own_emails_with_their_tags() {
         )
     });
     let program = Program::serve(&format!("{NOBODY}{}", clients.concat())).await;
-    let send_at = humantime::format_rfc3339_seconds(SystemTime::now() + Duration::from_secs(3600));
+    let send_at = rfc3339::seconds((SystemTime::now() + Duration::from_secs(3600)).into()).unwrap();
     for key in ["shop", "other"] {
         let options = ["--api-key", key, "--tag", "customer-42", "--tag", key, "--send-at", &send_at.to_string()];
         program.run([&EMAIL[..], &options].concat()).await.expect_success();

@@ -6,6 +6,7 @@ use std::{
 };
 
 use postrider_devtools::sandbox::http::Fault;
+use postrider_primitives::rfc3339;
 use postrider_test_support::program::{CommandOutput, Program, postrider, run, run_with_input};
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
@@ -19,7 +20,7 @@ async fn send(program: &Program, options: &[&str]) -> String {
 }
 
 async fn schedule(program: &Program, client: &str) -> String {
-    let send_at = humantime::format_rfc3339_seconds(SystemTime::now() + Duration::from_secs(86_400)).to_string();
+    let send_at = rfc3339::seconds((SystemTime::now() + Duration::from_secs(86_400)).into()).unwrap();
     send(program, &["--client", client, "--send-at", &send_at]).await
 }
 

@@ -196,6 +196,22 @@ async fn a_refused_recipient_is_found_with_the_subject_of_its_email() {
 }
 
 #[tokio::test]
+async fn a_mark_in_a_wrong_place_hides_the_subject_of_a_refused_email() {
+    let system = System::start().await;
+    let late_mark = mime("ada", "Code 482913", "X-Postrider-Priority: soon\r\n\r\nX-Postrider-Sensitive: true\r\n");
+    assert!(system.smtp().await.try_send(FROM, &["ada@example.org"], late_mark).await.starts_with('5'));
+    let mut request = invalid("bob@example.org", "Code 482913");
+    let mark = postrider_proto::v1::Header { name: "x-postrider-sensitive".into(), value: "true".into() };
+    request.email.as_mut().unwrap().headers.push(mark);
+    system.refuse(request).await;
+
+    system.stored(2).await;
+    let listed = system.list(&[]).await;
+    assert_eq!(Vec::from_iter(listed.iter().map(|refusal| &refusal["subject"])), ["(hidden)"; 2]);
+    system.service.finish().await;
+}
+
+#[tokio::test]
 async fn refused_emails_are_counted_and_marked_as_seen_in_the_console() {
     let system = System::start().await;
     for name in ["ada", "bob"] {

@@ -6,6 +6,7 @@ use std::{
 };
 
 use postrider_devtools::sandbox::smtp::{SmtpOptions, SmtpServer};
+use postrider_primitives::rfc3339;
 use postrider_sql_intake as sql_intake;
 use postrider_test_support::{
     app::TestApp,
@@ -83,7 +84,7 @@ async fn the_setting_is_named_for_an_email_that_was_not_sent() {
     database.postpone_retries().await;
     let app = TestApp::start_on(database, &setup.set("clients.shop.sensitive", true)).await;
     let mut request = request("Code");
-    request["expireAt"] = json!(humantime::format_rfc3339(SystemTime::now() + Duration::from_secs(5)).to_string());
+    request["expireAt"] = json!(rfc3339::exact((SystemTime::now() + Duration::from_secs(5)).into()).unwrap());
     let id = post(&app, SEND, &request).await["messageId"].take();
     assert_names_setting(&app, &id, "clients.shop.sensitive").await;
     until("it has expired", || async { app.database.count("outbox where status = 'EXPIRED'").await == 1 }).await;

@@ -104,14 +104,14 @@ async fn a_command_sends_no_filter_that_a_running_process_may_ignore() {
         "erase --dry-run",
         "confirm --dry-run",
     ];
-    for (version, refuses_copies) in [("99.0.0", false), (PREVIOUS, true)] {
+    for (version, refuses) in [("99.0.0", false), (PREVIOUS, true)] {
         join(&app.database, version).await;
         for command in commands {
             assert!(!is_refused(&format!("{command} --sender shop.example")).await, "{version} {command}");
-            assert_eq!(is_refused(&format!("{command} --copies")).await, refuses_copies, "{version} {command}");
+            assert_eq!(is_refused(&format!("{command} --by-backup")).await, refuses, "{version} {command}");
         }
-        for line in ["cancel --dry-run --due-before 1h", "release --dry-run --priority high"] {
-            assert_eq!(is_refused(line).await, refuses_copies, "{version} {line}");
+        for line in ["list --late 10s", "report --late 10s"] {
+            assert_eq!(is_refused(line).await, refuses, "{version} {line}");
         }
         assert!(!is_refused("release --dry-run").await, "{version}");
         assert!(!is_refused("list").await);

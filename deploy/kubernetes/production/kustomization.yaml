@@ -35,7 +35,7 @@ resources:
 # change the version whenever the digest changes.
 labels:
   - pairs:
-      app.kubernetes.io/version: &version "0.18.0"
+      app.kubernetes.io/version: &version "0.19.0"
 
 images:
   - name: postrider

@@ -411,6 +411,10 @@ impl ProviderHealth {
         if self.evidence.refused_senders().any(|sender| !stored.has_refused_sender(sender)) {
             self.sender_cleared_at = Some(now.time);
         }
+        // The stored evidence is corrected after a step of the clock, and ours would undo that.
+        if self.evidence.is_from_future(now.time) {
+            self.evidence = Evidence::default();
+        }
         self.evidence.merge(stored);
         if is_stuck {
             self.evidence.record_stuck(now.time);

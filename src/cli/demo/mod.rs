@@ -193,9 +193,9 @@ impl Script<'_> {
                 filter: Some(v1::MessageFilter {
                     provider: PRIMARY.to_owned(),
                     recipient_domain: (*domain).to_owned(),
+                    delivery: v1::DeliveryFilter::Delivered.into(),
                     ..v1::MessageFilter::default()
                 }),
-                delivery: v1::DeliveryEventKind::Delivered.into(),
                 page_size: 1,
                 ..v1::ListMessagesRequest::default()
             };

@@ -29,15 +29,15 @@ pub(super) struct ImportFile {
     /// Suppress the addresses for this client only.
     #[arg(long, value_name = "NAME", value_parser = client_name)]
     pub(super) for_client: Option<String>,
-    /// Take only the rows with this value, whatever else they say.
+    /// Take only the rows with this value.
     ///
     /// Repeat it to allow several values of a column, or to require values in several columns.
-    #[arg(long = "where", value_name = "COLUMN=VALUE", requires = "reason")]
+    #[arg(long = "where", value_name = "COLUMN=VALUE")]
     conditions: Vec<String>,
     /// Take every row, whatever it says.
     #[arg(long, requires = "reason", conflicts_with = "conditions")]
     all_rows: bool,
-    /// The reason of the rows that you take.
+    /// The reason of the rows that have none which Postrider knows.
     #[arg(long, value_enum, ignore_case = true)]
     reason: Option<ReasonArg>,
     /// How to read dates such as 01/02/2026.

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use postrider_primitives::plural;
+use postrider_primitives::duration;
 
 use super::tree::{RawValue, read_inline};
 
@@ -186,19 +186,11 @@ impl Value for Duration {
     }
 
     fn read(raw: &RawValue) -> Option<Self> {
-        humantime::parse_duration(raw.as_text()?.trim()).ok()
+        duration::parse(raw.as_text()?.trim())
     }
 
     fn show(&self) -> String {
-        // Days are the largest unit: `humantime` would use months and years, whose length varies.
-        let days = self.as_secs() / DAY.as_secs();
-        let rest = *self - Duration::from_secs(days * DAY.as_secs());
-        let unit = plural::form(days, "day", "days");
-        match (days, rest.is_zero()) {
-            (0, _) => format!("\"{}\"", humantime::format_duration(rest)),
-            (_, true) => format!("\"{days}{unit}\""),
-            _ => format!("\"{days}{unit} {}\"", humantime::format_duration(rest)),
-        }
+        format!("\"{}\"", duration::format(*self))
     }
 }
 

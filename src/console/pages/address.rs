@@ -58,7 +58,7 @@ pub(crate) async fn show(context: &PageContext) -> Result<PageReply, PageError> 
                     @if list.has_unsent() {
                         (bulk_resend::unsent_button(context, &Parameters::from_pairs(&[("recipient", text)])))
                     }
-                    @if list.may_have_undelivered() {
+                    @if list.has_undelivered() || list.has_next_page() {
                         (bulk_resend::button(context, &Parameters::from_pairs(&[("recipient", text)]), "Send them again…"))
                     }
                 }

@@ -201,6 +201,8 @@ pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageErro
                 (dl_item("Chain", &lane.chain))
                 (dl_item("Priority", &format::label(lane.priority.as_str())))
                 (dl_item("Waiting", &format::count(backlog.lane(lane.id).waiting, "message")))
+                @let held = backlog.lane(lane.id).restored;
+                @if held > 0 { (dl_item("Held", &format::count(held, "message"))) }
             }
             p { a href=(messages_link(lane, "")) { "Show its messages" } }
         }

@@ -98,10 +98,10 @@ impl MessageList {
         self.messages.iter().any(is_confirmable)
     }
 
-    /// Whether this page has a sent message that is not reported as delivered, or further pages could have one.
-    pub(crate) fn may_have_undelivered(&self) -> bool {
+    /// Whether this page has a sent message that is not reported as delivered.
+    pub(crate) fn has_undelivered(&self) -> bool {
         let mut recipients = self.messages.iter().flat_map(listed_recipients);
-        self.has_next_page() || recipients.any(|one| matches!(one.own.fate, Fate::Sent | Fate::Delayed | Fate::Bounced))
+        recipients.any(|one| matches!(one.own.fate, Fate::Sent | Fate::Delayed | Fate::Bounced))
     }
 
     /// Whether this page has a recipient who got nothing, and should have.
@@ -285,12 +285,13 @@ pub(super) fn subject(id: &str, subject: Option<&str>) -> Html {
 /// has become of its own.
 fn result(row: &ListRow) -> Html {
     let status = row.summary.status.filter(|status| row.headline().is_none() || !status.is_finished());
+    let is_held = row.status.as_ref().is_some_and(|message| message.is_restored);
     html! {
         @match row.headline_of_try().or_else(|| row.headline()) {
             Some(headline) => (format::result_badge(headline.result, headline.reason)),
             None => (Severity::Neutral.badge("Unreadable")),
         }
-        @if let Some(status) = status { " " small.activity { (format::label(status.as_str())) } }
+        @if let Some(status) = status { " " small.activity { @if is_held { "Held" } @else { (format::label(status.as_str())) } } }
         @if row.copy_of().is_some() { " " small { "Copy" } }
         @if let Some(tries) = row.tries() {
             " " small.copies {

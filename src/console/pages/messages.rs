@@ -224,15 +224,18 @@ fn resend_buttons(context: &PageContext, query: &ListQuery, list: &MessageList) 
         Some(Some(address)) if !parameters.has("recipient") => parameters.with("recipient", address.as_str()),
         _ => return Html::default(),
     };
+    let may_match_sent =
+        !query.filter.is_held && query.filter.clone().for_action(|status| status == Status::SuccessSent).is_some();
+    let may_have_undelivered = list.has_undelivered() || (list.has_next_page() && may_match_sent);
     let (offers_unsent, offers_undelivered) = match query.filter.delivery {
         _ if query.filter.selects_unsent() => (!list.is_empty() || list.has_next_page(), false),
         _ if !query.filter.results.is_empty() => {
             (false, query.filter.results.contains(&EmailResult::Sent) && !list.is_empty())
         }
         Some(DeliveryFilter::Arrived) => (false, false),
-        Some(_) => (false, list.may_have_undelivered()),
+        Some(_) => (false, may_have_undelivered),
         None if lists_only_failed(query) => (false, false),
-        None => (list.has_unsent(), list.may_have_undelivered()),
+        None => (list.has_unsent(), may_have_undelivered),
     };
     html! {
         @if offers_unsent || offers_undelivered {

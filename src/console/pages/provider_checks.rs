@@ -13,7 +13,7 @@ use crate::{
     layout::{Page, PageReply},
     parameters::{InvalidField, Parameters},
     request::PageContext,
-    session::random_token,
+    session::{Access, random_token},
 };
 
 pub(crate) fn failed_attempts(context: &PageContext, attempts: &[FailedAttempt]) -> Html {
@@ -41,12 +41,19 @@ pub(crate) async fn confirm(context: &PageContext) -> Result<PageReply, PageErro
     if !name.is_empty() && !states.iter().any(|state| state.provider.as_str() == name) {
         return Err(PageError::invalid("provider", "is not the name of a provider"));
     }
-    Ok(test_form(context, None).into())
+    let mut values = context.parameters().clone();
+    if context.may(Access::Inspect)
+        && !values.has("from")
+        && let Some(sender) = context.operator().refused_sender(name).await?
+    {
+        values = values.with("from", sender.as_str());
+    }
+    Ok(test_form(context, &values, None).into())
 }
 
-fn test_form(context: &PageContext, invalid: Option<&InvalidField>) -> Page {
-    let name = context.parameters().get("provider");
-    let fields = Fields { values: context.parameters(), invalid };
+fn test_form(context: &PageContext, values: &Parameters, invalid: Option<&InvalidField>) -> Page {
+    let name = values.get("provider");
+    let fields = Fields { values, invalid };
     let controls = html! {
         div.stack {
             (fields.error())
@@ -84,7 +91,7 @@ pub(crate) async fn test(context: &PageContext) -> Result<PageReply, PageError> 
         }
         Err(error) => {
             let invalid = PageError::from(error).into_field()?.labeled([("from", "From"), ("to", "To")]);
-            Ok(test_form(context, Some(&invalid)).with_status(StatusCode::BAD_REQUEST).into())
+            Ok(test_form(context, context.parameters(), Some(&invalid)).with_status(StatusCode::BAD_REQUEST).into())
         }
     }
 }

@@ -82,7 +82,8 @@ pub(crate) async fn matching(
         return Ok(MatchingRefusals::None);
     }
     if filter.is_not_arrived() || has_label || !names_an_email {
-        return count_link(context, query, parameters).await;
+        let remark = if has_label { " of any tag and document type" } else { "" };
+        return count_link(context, query, parameters, remark).await;
     }
     let (emails, next) = context.operator().refused_emails(query, None, Some(MAX_IN_SEARCH)).await?;
     Ok(MatchingRefusals::Table(html! {
@@ -105,6 +106,7 @@ async fn count_link(
     context: &PageContext,
     query: &ListQuery,
     parameters: &Parameters,
+    remark: &str,
 ) -> Result<MatchingRefusals, PageError> {
     let (emails, next) = context.operator().refused_emails(query, None, Some(MAX_PAGE_SIZE)).await?;
     if emails.is_empty() {
@@ -115,6 +117,7 @@ async fn count_link(
             @if next.is_some() { "more than " }
             (format::count(emails.len() as u64, "refused email"))
         }
+        (remark)
     }))
 }
 

@@ -98,8 +98,7 @@ impl SuppressedRecipients {
     }
 
     /// Builds the history entry that rejects the suppressed recipients and the `forbidden` ones, which the policy does
-    /// not allow. Returns `None` if there are neither. The entry is an attempt without a provider, because older
-    /// versions of Postrider can read that form.
+    /// not allow. Returns `None` if there are neither. The entry is an attempt without a provider.
     pub fn rejection(&self, forbidden: &[RecipientIndex], now: OffsetDateTime) -> Option<Attempt> {
         let mut verdicts = Vec::new();
         for &(recipient, reason) in &self.0 {

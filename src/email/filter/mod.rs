@@ -11,7 +11,7 @@ mod zone;
 
 use std::{fmt, time::Duration};
 
-use postrider_primitives::rfc3339;
+use postrider_primitives::{duration, rfc3339};
 use time::OffsetDateTime;
 
 pub use self::groups::{Group, Grouping, Property};
@@ -364,7 +364,7 @@ impl Condition {
         privacy: Privacy::Public,
         kind: ValueKind::Text,
         read: |filter, text, _| parse_duration(text).map(|within| filter.late_after = Some(within)),
-        write: |filter| filter.late_after.map(|within| humantime::format_duration(within).to_string()),
+        write: |filter| filter.late_after.map(duration::format),
     };
 
     const BY_BACKUP: Self = Self {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use postrider_config::is_client_name;
-use postrider_primitives::{letter_case::fold, named_enum, rfc3339};
+use postrider_primitives::{duration, letter_case::fold, named_enum, rfc3339};
 use time::{OffsetDateTime, UtcOffset};
 
 use super::Zone;
@@ -170,8 +170,8 @@ pub fn parse_time_in(text: &str, now: OffsetDateTime, zone: &Zone) -> Result<Off
 }
 
 pub fn parse_duration(text: &str) -> Result<Duration, String> {
-    // A unit is required, because `humantime` accepts a bare "0".
-    let duration = humantime::parse_duration(text).ok().filter(|_| text.ends_with(char::is_alphabetic));
+    // A unit is required, because a bare "0" could mean anything here.
+    let duration = duration::parse(text).filter(|_| text.ends_with(char::is_alphabetic));
     duration.ok_or_else(|| "is not a duration like 10s or 5m".to_owned())
 }
 

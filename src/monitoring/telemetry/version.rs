@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 pub const NUMBER: &str = env!("CARGO_PKG_VERSION");
 
 /// The only older release that may run beside this one.
-pub const PREVIOUS: &str = "0.17.0";
+pub const PREVIOUS: &str = "0.18.0";
 
 /// How much of a commit's hash is shown.
 const COMMIT_DIGITS: usize = 12;

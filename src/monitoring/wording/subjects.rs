@@ -57,8 +57,9 @@ impl SubjectCounts {
         let mut rows = Vec::new();
         for (example, count, varies) in shown {
             let subject = if example.trim().is_empty() { "(no subject)" } else { example };
-            let note = if *varies { " (numbers vary)" } else { "" };
-            rows.push([wording::number(*count), format!("{subject}{note}")]);
+            let text =
+                if *varies { format!("{} (numbers vary)", without_numbers(subject)) } else { subject.to_owned() };
+            rows.push([wording::number(*count), text]);
         }
         if !others.is_empty() {
             let count = others.iter().map(|(_, count, _)| count).sum();
@@ -69,6 +70,13 @@ impl SubjectCounts {
         }
         rows
     }
+}
+
+/// Replaces each number by an ellipsis. With its numbers, one subject would seem to be that of the whole group.
+fn without_numbers(subject: &str) -> String {
+    let characters = Vec::from_iter(subject.chars());
+    let runs = characters.chunk_by(|one, next| one.is_ascii_digit() && next.is_ascii_digit());
+    runs.map(|run| if run[0].is_ascii_digit() { '…' } else { run[0] }).collect()
 }
 
 /// Says that a filter by subject has left out messages that it could not compare; `None` if there are none. The text
@@ -91,7 +99,7 @@ mod tests {
         counts.add(subjects.into_iter().map(str::to_owned));
         let rows = Vec::from_iter(counts.rows().iter().map(|row| row.join(" ")));
         let expected =
-            ["3 Reminder 10 (numbers vary)", "2 Invoice 7", "1 (no subject)", "1 a", "1 b", "2 (2 other subjects)"];
+            ["3 Reminder … (numbers vary)", "2 Invoice 7", "1 (no subject)", "1 a", "1 b", "2 (2 other subjects)"];
         assert_eq!(rows, expected);
     }
 }

@@ -29,6 +29,7 @@ use postrider_email::{
     delivery::{Check, CheckStep, ProviderName, StepResult, TestEmail, TestEmailKind},
     message::{EmailAddress, MessageId},
 };
+use postrider_primitives::duration;
 use postrider_provider::{LoginGate, Provider};
 use postrider_shared_health::{
     FinishedCheck, HashedSender, SenderAnswer, demotion::DeliveryHistory, registry::ProviderRegistry,
@@ -204,7 +205,7 @@ impl Checker {
         {
             let limit = settings.events.report_timeout;
             *awaited_until = Some(self.store.database.clock().now() + limit);
-            let limit = humantime::format_duration(limit);
+            let limit = duration::format(limit);
             let detail = format!("not reported yet. Without a report within {limit}, the provider counts as failing");
             steps.push(CheckStep::new(CheckStep::DELIVERY, StepResult::Inconclusive, detail));
         }

@@ -264,9 +264,8 @@ fn names_its_messages(selection: &Selection) -> bool {
     }
 }
 
-/// `*@example.org` is a valid address. It would match nothing, and its caller would think that nothing is stored.
 fn refuse_wildcard(address: &EmailAddress) -> Result<(), Error> {
-    if address.as_str().starts_with('*') || address.as_str().contains("*@") {
+    if super::input::has_wildcard(address) {
         return Err(Error::invalid("address", "must be the address of one person; * is not a wildcard"));
     }
     Ok(())

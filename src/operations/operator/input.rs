@@ -32,6 +32,14 @@ pub fn address(field: &str, text: &str) -> Result<EmailAddress, Error> {
     EmailAddress::parse(text).map_err(|error| Error::invalid(field, error.to_string()))
 }
 
+/// Why an address that [has a wildcard](has_wildcard) is refused.
+pub(crate) const WILDCARD: &str = "has a *, which is not a wildcard; give each whole address";
+
+/// `*@example.org` is a valid address. It would match nobody, and the operator would think that it covers the domain.
+pub(crate) fn has_wildcard(address: &EmailAddress) -> bool {
+    address.as_str().starts_with('*') || address.as_str().contains("*@")
+}
+
 /// The address in `Name <address>`, as people paste it from an email. Any other text stays as it is.
 pub fn without_name(text: &str) -> &str {
     let parts = text.trim_end().strip_suffix('>').and_then(|text| text.split_once('<'));

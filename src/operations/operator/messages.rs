@@ -78,6 +78,9 @@ impl Operator {
         let is_waiting =
             |message: &&MessageStatus| matches!(message.status, Status::NotYetSent | Status::RequiredResend);
         let Some(message) = row.status.as_ref().filter(|_| is_pending).filter(is_waiting) else { return why };
+        if message.is_restored {
+            return held_reason(message);
+        }
         if let Some(banner) = self.statuses.banner(message, now) {
             return format!("it waits, since {}", banner.causes);
         }
@@ -196,4 +199,12 @@ async fn render(mut message: Message, memory: AnswerMemory) -> Result<MessageCon
         MessageContent { message, mime, memory }
     };
     blocking::run_if(is_large, render).await.map_err(|_| Error::panicked())
+}
+
+/// The outcome of an attempt from before the backup says nothing about what has happened since.
+fn held_reason(message: &MessageStatus) -> String {
+    let history = message.history();
+    let doubt = if history.recipients().any(|one| history.may_have(one)) { ", and may have been sent" } else { "" };
+    let policy = if message.has_hold { "; it has HOLD" } else { "" };
+    format!("it is held because the database was restored{doubt}{policy}")
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use postrider_email::message::{EmailAddress, MessageId};
 use postrider_monitoring::readiness::DatabaseState;
 use postrider_primitives::boxed;
 use postrider_shared_health::ChainCondition;
@@ -29,6 +30,18 @@ impl Operator {
     #[boxed]
     pub async fn providers_in_chain_order(&self) -> Result<Vec<ProviderSummary>, Error> {
         Ok(in_chain_order(self.providers().await?, &self.settings()))
+    }
+
+    /// The sender of the latest failed attempt whom the provider still refuses. A test email from that address ends this.
+    #[boxed]
+    pub async fn refused_sender(&self, name: &str) -> Result<Option<EmailAddress>, Error> {
+        let providers = self.providers().await?;
+        let Some(provider) = providers.iter().find(|provider| provider.name == name) else { return Ok(None) };
+        let attempts = self.store.checks.failed_attempts(name).await?;
+        let ids = Vec::from_iter(attempts.iter().filter_map(|attempt| MessageId::from_uuid(attempt.message_id).ok()));
+        let summaries = self.store.outbox.summaries(&ids).await?;
+        let mut senders = ids.iter().filter_map(|id| EmailAddress::parse(&summaries.get(id)?.sender).ok());
+        Ok(senders.find(|sender| provider.refuses(sender)))
     }
 
     /// Returns, for each chain in the settings, which of its providers are working, failing, untested or off. If this

@@ -110,6 +110,9 @@ impl Operator {
         reason: SuppressionReason,
         detail: String,
     ) -> Result<bool, Error> {
+        if input::has_wildcard(address) {
+            return Err(Error::invalid("address", input::WILDCARD));
+        }
         if detail.chars().count() > Verdict::DETAIL_LIMIT || detail.contains(char::is_control) {
             let cause = format!("is not one line of at most {} characters", Verdict::DETAIL_LIMIT);
             return Err(Error::invalid("detail", cause));

@@ -99,8 +99,7 @@ pub struct Findings {
 
 impl ProblemFinder<'_> {
     pub(crate) async fn find(&self) -> Findings {
-        let of_database =
-            self.process.and_then(|process| database_problem(process.readiness.database, process.database_since));
+        let of_database = self.of_database();
         let mut facts = Facts::new(self.settings.clone(), self.store.outbox.clock().now(), of_database.is_some());
         let mut problems = Vec::from_iter(of_database);
         let result = Box::pin(self.read(&mut facts, &mut problems)).await;
@@ -117,6 +116,24 @@ impl ProblemFinder<'_> {
         let problems = list(problems, &self.settings);
         let situation = Situation::new(&problems, judgment.routes());
         Findings { problems, situation, facts: facts.into_chain_facts() }
+    }
+
+    fn of_database(&self) -> Option<Problem> {
+        let process = self.process?;
+        let problem = database_problem(process.readiness.database, process.database_since)?;
+        let is_read_only = process.readiness.database == DatabaseState::ReadOnly;
+        Some(if is_read_only {
+            process::with_missing_servers(problem, &self.store.database.missing_servers())
+        } else {
+            problem
+        })
+    }
+
+    /// Whether a write gets no answer although no table is locked, as while a synchronous standby is frozen. Queries still
+    /// work then, and the monitor of an idle process notices it only with its next test.
+    async fn are_commits_stuck(&self) -> bool {
+        let fault = self.store.outbox.probe_write().await.err().and_then(|error| error.database_fault());
+        fault == Some(FaultKind::TimedOut) && !self.store.database.has_locked_table().await
     }
 
     /// Reads the facts, and then the topics that no chain affects. On failure, returns a problem that says why the list
@@ -149,6 +166,9 @@ impl ProblemFinder<'_> {
             Ok(Err(error)) => ("A query has failed.", error.to_string()),
             Err(_) => ("The database took too long.", format!("the queries took longer than {READ_TIMEOUT:?}")),
         };
+        if !facts.has_database_fault && self.are_commits_stuck().await {
+            return Err((Box::new(process::problem_for_state(DatabaseState::Unreachable)), error));
+        }
         Err((Box::new(process::list_incomplete(cause)), error))
     }
 

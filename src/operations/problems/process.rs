@@ -47,8 +47,8 @@ pub(super) fn problem_for_state(state: DatabaseState) -> Problem {
              shows the oldest ones."
         }
         DatabaseState::ReadOnly => {
-            "Check its disk: many hosts make a server read-only when the disk is full. If it is a standby, promote it, \
-             or point database.url at the primary."
+            "If it is a standby whose primary has died, promote it, or point database.url at the primary. Otherwise \
+             check its disk: many hosts make a server read-only when the disk is full."
         }
         DatabaseState::DiskFull => "Give the database more disk space.",
         DatabaseState::LoginRefused => {
@@ -67,6 +67,16 @@ pub(super) fn problem_for_state(state: DatabaseState) -> Problem {
         problem.detail += "Until the lock ends, new emails may be refused, and accepted ones may have to wait.";
     }
     problem
+}
+
+/// Rewords the problem of a read-only database, if other hosts of its URL are `missing`.
+pub(super) fn with_missing_servers(problem: Problem, missing: &[&str]) -> Problem {
+    if missing.is_empty() {
+        return problem;
+    }
+    let summary = format!("The database at {} does not answer, and the others are read-only", missing.join(", "));
+    let next_step = "If the primary has died, promote its standby. If something does that for you, wait for it.";
+    Problem { since: problem.since, ..Problem::new(problem.code, problem.severity, summary, next_step) }
 }
 
 pub(super) fn list_incomplete(cause: &str) -> Problem {

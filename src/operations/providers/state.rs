@@ -21,6 +21,12 @@ impl ProviderSummary {
         self.assessment.condition == Condition::Working && self.admits_emails() && !is_limited
     }
 
+    /// Whether it works, or lacks only an email as a probe to close its circuit. A backup may get none for days.
+    pub(crate) fn is_ready(&self) -> bool {
+        let has_other_fault = self.is_misconfigured || !self.refused_domains.is_empty() || !self.demotions.is_empty();
+        self.is_working() || (self.is_probed() && self.assessment.condition == Condition::Working && !has_other_fault)
+    }
+
     /// The period of the plan limit that keeps all emails from it, although it works.
     pub(crate) fn reached_limit(&self) -> Option<LimitPeriod> {
         self.availability.reason().filter(|_| !self.fails_for_all_senders)?.limit_period()

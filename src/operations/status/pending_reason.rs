@@ -82,8 +82,8 @@ fn rejection_text(message: &MessageStatus) -> String {
     let class = last_outcome.and_then(|entry| entry.class);
     let provider = last_outcome.and_then(|entry| entry.provider.as_ref());
     match (class, provider, recipients.len()) {
-        (_, _, 1) if are_suppressed => "the address is suppressed".to_owned(),
-        _ if are_suppressed => "all addresses are suppressed".to_owned(),
+        (_, _, 1) if are_suppressed => "the address was suppressed".to_owned(),
+        _ if are_suppressed => "all addresses were suppressed".to_owned(),
         (Some(OutcomeClass::RecipientRejected), Some(provider), 1) => {
             format!("provider {provider} rejected the recipient")
         }
@@ -187,6 +187,7 @@ pub(crate) mod tests {
             is_restored: false,
             content_fault: None,
             bound_to: None,
+            has_hold: false,
             forbids_retry: false,
             correlation_id: "c-1".into(),
             document_type: Some("INVOICE".into()),

@@ -1,11 +1,11 @@
-//! Lets the operator choose the rows of a file that Postrider does not know, and shows what there is to choose from.
+//! Lets the operator choose the rows of a file, and shows what there is to choose from.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use postrider_email::delivery::one_line;
 use postrider_primitives::letter_case::fold;
 
-use super::table::{CsvTable, Row, normalize};
+use super::table::{CsvTable, Row};
 
 /// A column with more different values shows none. It has names, IDs or times.
 const MAX_SHOWN_VALUES: usize = 8;
@@ -41,8 +41,10 @@ impl Choice {
     }
 }
 
+/// Punctuation counts, or `status!=subscribed` would choose the subscribers.
 fn is_named(table: &CsvTable, index: usize, name: &str) -> bool {
-    name.trim() == (index + 1).to_string() || normalize(name) == normalize(&table.labels[index])
+    let plain = |name: &str| fold(name).replace([' ', '_'], "");
+    name.trim() == (index + 1).to_string() || plain(name) == plain(&table.labels[index])
 }
 
 /// A line for each of these columns, with its values and how many rows have each.

@@ -19,7 +19,7 @@ pub(super) enum Role {
     /// An SMTP status, and the reply of the receiving server. They say whether the address is wrong.
     Status,
     Reply,
-    /// Mailgun's tags. Only `*` is a wish for no email at all.
+    /// Mailgun's tags. Only `*`, or no tag, is a wish for no email at all.
     Tags,
     /// Who has made an entry at Postmark. A manual one by the recipient is an unsubscribe from one stream.
     Origin,
@@ -126,14 +126,15 @@ impl Layout {
         self.has_required && self.roles.iter().zip(&table.names).all(|(role, name)| role.is_some() || name.is_empty())
     }
 
-    /// The positions of the columns that the format lacks, or that have a word which it does not know.
-    pub(super) fn unknown_columns(&self, table: &CsvTable) -> Vec<usize> {
+    /// The positions of the columns that the format lacks, or that have a word which it does not know. A reason may
+    /// be empty if there is a default for it.
+    pub(super) fn unknown_columns(&self, table: &CsvTable, default: Option<SuppressionReason>) -> Vec<usize> {
         let named = self.roles.iter().zip(&table.names);
         let mut is_unknown = Vec::from_iter(named.map(|(role, name)| role.is_none() && !name.is_empty()));
         // A row of another shape is invalid, and gets an error of its own.
         for row in table.rows().filter(|row| table.check_shape(row).is_ok()) {
             for (index, role) in self.roles.iter().enumerate() {
-                is_unknown[index] = is_unknown[index] || !knows(*role, row.cell(index));
+                is_unknown[index] = is_unknown[index] || !knows(*role, row.cell(index), default);
             }
         }
         (0..is_unknown.len()).filter(|index| is_unknown[*index]).collect()
@@ -154,10 +155,10 @@ impl Layout {
     }
 }
 
-fn knows(role: Option<Role>, value: &str) -> bool {
+fn knows(role: Option<Role>, value: &str, default: Option<SuppressionReason>) -> bool {
     match role {
         None => value.is_empty(),
-        Some(Role::Reason) => RowAction::parse(value).is_some(),
+        Some(Role::Reason) => RowAction::parse(value).is_some() || (value.is_empty() && default.is_some()),
         // Codes from 600 are Mailgun's own. A spreadsheet turns "5.1.1" into the date 05.01.2001.
         Some(Role::Status) => {
             value.is_empty() || (value.len() >= 3 && value.trim_start_matches('0').starts_with(['4', '5', '6']))
@@ -176,6 +177,10 @@ pub(super) enum RowAction {
 }
 
 impl RowAction {
+    pub(super) fn reason(self) -> Option<SuppressionReason> {
+        if let Self::Suppress(reason) = self { Some(reason) } else { None }
+    }
+
     /// The meaning of a word; `None` if it is unknown.
     pub(super) fn parse(word: &str) -> Option<Self> {
         use SuppressionReason::{Bounce, Complaint, Manual, Unsubscribe};
@@ -184,7 +189,9 @@ impl RowAction {
             "complaint" | "complained" | "spam" | "spamcomplaint" | "spamreport" => Self::Suppress(Complaint),
             "manual" | "manualsuppression" | "adminblocked" => Self::Suppress(Manual),
             "unsubscribe" | "unsubscribed" => Self::Suppress(Unsubscribe),
-            // Brevo's download has sentences.
+            // Brevo's API has codes, and its download has sentences.
+            "contactflaggedasspam" => Self::Suppress(Complaint),
+            "unsubscribedviaemail" | "unsubscribedviama" | "unsubscribedviaapi" => Self::Suppress(Unsubscribe),
             sentence if sentence.ends_with("generatedahardbounce") => Self::Suppress(Bounce),
             "contacthasflaggedoneofyouremailsasjunk" => Self::Suppress(Complaint),
             "contacthasunsubscribedfromyouremails" => Self::Suppress(Unsubscribe),

@@ -1,7 +1,8 @@
 //! Turns the rows of a CSV file into entries of the suppression list.
 //!
 //! **A file is imported by itself only if Postrider knows each of its columns and words.** Of any other file, the
-//! operator chooses the rows and gives their reason. Nothing but the address is then read from a row.
+//! operator chooses the rows and gives their reason. Nothing but the address is then read from a row. In a file that
+//! Postrider knows, conditions only choose the rows.
 
 use std::{borrow::Cow, cell::OnceCell, fmt::Display};
 
@@ -17,10 +18,13 @@ use super::{
     choice::{Choice, describe_columns},
     formats::{FORMATS, Layout, POSTRIDER, Role, RowAction, TABLE},
     replies::{ReplyCache, ReplyClass},
-    table::{CsvTable, Row},
+    table::{CsvTable, Row, bare_address},
     times::{self, DateOrder},
 };
-use crate::{formulas::unescape_inside, operator::input::without_name};
+use crate::{
+    formulas::unescape_inside,
+    operator::input::{WILDCARD, has_wildcard},
+};
 
 /// How many invalid rows are described.
 const MAX_LISTED_ERRORS: usize = 20;
@@ -36,7 +40,7 @@ const HOW_TO_CHOOSE: &str = "Choose the rows to suppress with --where COLUMN=VAL
 pub struct ImportOptions {
     /// The client of the entries; `None` for all clients.
     pub client: Option<ClientId>,
-    /// The reason of the chosen rows, or of a table that has no column for it.
+    /// The reason of a row that has none which Postrider reads.
     pub reason: Option<SuppressionReason>,
     /// How to read dates; `None` to infer it from the file.
     pub date_order: Option<DateOrder>,
@@ -67,16 +71,34 @@ impl<Entries: Default + Extend<SuppressionEntry>> Import<Entries> {
     /// rows are chosen. The error completes the sentence "the file …".
     pub fn read(bytes: &[u8], options: &ImportOptions, now: OffsetDateTime) -> Result<Self, String> {
         let table = CsvTable::read(bytes)?;
-        let Some(conditions) = &options.chosen else {
-            let mut reader = RowReader::new(&table, options)?;
-            return Self::from_rows(&table, reader.layout.format.name, |row| reader.entry(row, now));
-        };
-        let choice = Choice::read(conditions, &table)?;
+        let choice = Choice::read(options.chosen.as_deref().unwrap_or_default(), &table)?;
+        let takes_all_rows = options.chosen.as_ref().is_some_and(Vec::is_empty);
+        match RowReader::new(&table, options) {
+            Ok(mut reader) if !takes_all_rows => Self::from_rows(&table, reader.layout.format.name, |row| {
+                if choice.has(row) { reader.entry(row, now) } else { Ok(None) }
+            }),
+            Err(error) if options.chosen.is_none() => Err(error),
+            _ => Self::from_addresses(&table, &choice, options, now),
+        }
+    }
+
+    /// Gives each chosen row the operator's reason. An entry of one client must not come to apply to all, so an export of
+    /// Postrider keeps its clients.
+    fn from_addresses(
+        table: &CsvTable,
+        choice: &Choice,
+        options: &ImportOptions,
+        now: OffsetDateTime,
+    ) -> Result<Self, String> {
         let reason = options.reason.ok_or("needs a reason (--reason) for the rows that are chosen")?;
-        Self::from_rows(&table, "the addresses of the chosen rows", |row| {
-            let address = choice.has(row).then(|| read_address(&table, row, false)).transpose()?;
-            let entry = address.map(|address| SuppressionEntry::new(&address, reason, now));
-            Ok(entry.map(|entry| SuppressionEntry { client: options.client.clone(), ..entry }))
+        let client_column = client_column(table);
+        Self::from_rows(table, "the addresses of the chosen rows", |row| {
+            if !choice.has(row) {
+                return Ok(None);
+            }
+            let address = address_to_suppress(table, row, client_column.is_some())?;
+            let client = parse(row, client_column, parse_client)?.or_else(|| options.client.clone());
+            Ok(Some(SuppressionEntry { client, ..SuppressionEntry::new(&address, reason, now) }))
         })
     }
 
@@ -129,15 +151,21 @@ pub struct NamedEntry {
 /// Reads the addresses of a file, whatever else it says about them. The error completes the sentence "the file …".
 pub fn named_entries(bytes: &[u8]) -> Result<Vec<NamedEntry>, String> {
     let table = CsvTable::read(bytes)?;
-    let layout = Layout::new(&POSTRIDER, &table);
-    let is_own = layout.fits_header(&table);
+    let client_column = client_column(&table);
+    let is_own = client_column.is_some();
     let entry = |row: Row| {
         table.check_shape(&row)?;
         let address = read_address(&table, &row, is_own)?.key();
-        let client = parse(&row, layout.index(Role::Client).filter(|_| is_own), parse_client)?;
+        let client = parse(&row, client_column, parse_client)?;
         Ok(NamedEntry { address, client: is_own.then(|| client.map(|id| id.to_string()).unwrap_or_default()) })
     };
     table.rows().map(entry).collect::<Result<_, String>>().map_err(|error| format!("cannot be read: {error}"))
+}
+
+/// `None` unless the file is an export of Postrider.
+fn client_column(table: &CsvTable) -> Option<usize> {
+    let layout = Layout::new(&POSTRIDER, table);
+    layout.index(Role::Client).filter(|_| layout.fits_header(table))
 }
 
 /// Reads the rows of a file that Postrider knows.
@@ -157,7 +185,7 @@ impl<'a> RowReader<'a> {
     fn new(table: &'a CsvTable, options: &'a ImportOptions) -> Result<Self, String> {
         let fitting = FORMATS.iter().map(|format| Layout::new(format, table)).find(|layout| layout.fits_header(table));
         let layout = fitting.unwrap_or_else(|| Layout::new(&TABLE, table));
-        let unknown = layout.unknown_columns(table);
+        let unknown = layout.unknown_columns(table, options.reason);
         if !unknown.is_empty() {
             let columns = describe_columns(table, &unknown);
             return Err(format!(
@@ -176,8 +204,8 @@ impl<'a> RowReader<'a> {
     /// The entry for a row; `None` if the row is skipped.
     fn entry(&mut self, row: &Row, now: OffsetDateTime) -> Result<Option<SuppressionEntry>, String> {
         let is_own = self.layout.index(Role::Client).is_some();
-        let address = read_address(self.table, row, is_own)?;
-        let Some(reason) = self.reason(row) else { return Ok(None) };
+        let address = address_to_suppress(self.table, row, is_own)?;
+        let Some(reason) = self.reason(row)? else { return Ok(None) };
         let layout = &self.layout;
         let text = |roles: &[Role], limit| {
             let cell = roles.iter().find_map(|role| layout.index(*role)).map_or("", |index| row.cell(index));
@@ -196,20 +224,31 @@ impl<'a> RowReader<'a> {
     }
 
     /// Why the address of a row gets no email at all; `None` if the row does not say that.
-    fn reason(&mut self, row: &Row) -> Option<SuppressionReason> {
+    fn reason(&mut self, row: &Row) -> Result<Option<SuppressionReason>, String> {
         let cell = |role| self.layout.index(role).map(|index| row.cell(index));
         if let Some(reply) = cell(Role::Reply) {
-            let address = bare_address(row.cell(self.table.address));
-            let class = self.replies.classify(self.layout.cell(row, Role::Status), reply, address);
-            return reason_of_bounce(class, self.reason);
+            return self.reason_of_reply(row, reply);
         }
         let is_by_recipient = cell(Role::Origin).is_some_and(|origin| origin.eq_ignore_ascii_case("recipient"));
-        match cell(Role::Reason).and_then(RowAction::parse) {
-            Some(RowAction::Skip) => None,
+        Ok(match cell(Role::Reason).and_then(RowAction::parse) {
             Some(RowAction::Suppress(SuppressionReason::Manual)) if is_by_recipient => None,
-            Some(RowAction::Suppress(reason)) => Some(reason),
-            None => self.reason.filter(|_| cell(Role::Tags).is_none_or(|tags| tags.contains('*'))),
+            Some(action) => action.reason(),
+            None => self.reason.filter(|_| cell(Role::Tags).is_none_or(|tags| tags.is_empty() || tags.contains('*'))),
+        })
+    }
+
+    /// A list of one's own can have SendGrid's columns. Its rows have no status, and a word in place of a reply.
+    fn reason_of_reply(&mut self, row: &Row, reply: &str) -> Result<Option<SuppressionReason>, String> {
+        let status = self.layout.cell(row, Role::Status);
+        let class = self.replies.classify(status, reply, bare_address(row.cell(self.table.address)));
+        let of_bounce = reason_of_bounce(class, self.reason);
+        if !status.is_empty() || reply.starts_with(['4', '5']) || self.layout.format.reason.is_some() {
+            return Ok(of_bounce);
         }
+        RowAction::parse(reply).map(RowAction::reason).or(of_bounce.map(Some)).ok_or_else(|| {
+            let column = self.layout.index(Role::Status).unwrap_or_default();
+            cell_error(row, column, "the status is empty, and Postrider does not know the reason")
+        })
     }
 
     fn date_order(&self) -> Option<DateOrder> {
@@ -233,9 +272,22 @@ fn reason_of_bounce(class: ReplyClass, unexplained: Option<SuppressionReason>) -
 /// `is_own` says whether the file is an export of Postrider.
 fn read_address(table: &CsvTable, row: &Row, is_own: bool) -> Result<EmailAddress, String> {
     let read = |text: &str| {
-        EmailAddress::parse(bare_address(&unescaped(text, is_own))).map_err(|error| format!("the address {error}"))
+        let text = unescaped(text, is_own);
+        let address = bare_address(&text);
+        if address.contains(char::REPLACEMENT_CHARACTER) {
+            return Err("the address has a damaged character; save the file as UTF-8".to_owned());
+        }
+        EmailAddress::parse(address).map_err(|error| format!("the address {error}"))
     };
     parse(row, Some(table.address), read)?.ok_or_else(|| cell_error(row, table.address, "the address is empty"))
+}
+
+fn address_to_suppress(table: &CsvTable, row: &Row, is_own: bool) -> Result<EmailAddress, String> {
+    let address = read_address(table, row, is_own)?;
+    if has_wildcard(&address) {
+        return Err(cell_error(row, table.address, format!("the address {WILDCARD}")));
+    }
+    Ok(address)
 }
 
 fn unescaped(cell: &str, is_own: bool) -> Cow<'_, str> {
@@ -254,11 +306,6 @@ fn parse<T, E: Display>(
 
 fn cell_error(row: &Row, index: usize, cause: impl Display) -> String {
     format!("line {}, column {}: {cause}", row.line, index + 1)
-}
-
-/// The address in `address`, `Name <address>` or `mailto:address`.
-fn bare_address(text: &str) -> &str {
-    without_name(text.trim_prefix("mailto:"))
 }
 
 fn parse_client(name: &str) -> Result<ClientId, &'static str> {

@@ -4,7 +4,7 @@ use csv::{ReaderBuilder, StringRecord};
 use postrider_config as config;
 use postrider_email::message::EmailAddress;
 
-use crate::formulas::unescape_start;
+use crate::{formulas::unescape_start, operator::input::without_name};
 
 /// The names of the column with the address, the preferred one first.
 pub(super) const ADDRESS_NAMES: &str = "email emailaddress address recipient recipientemail contact";
@@ -52,7 +52,8 @@ impl CsvTable {
         if WORKBOOK_SIGNATURES.iter().any(|start| bytes.starts_with(start)) {
             return Err("is a workbook or an archive; save it as CSV".to_owned());
         }
-        let text = config::decode_text(bytes).map_err(|error| format!("cannot be read: {error}"))?;
+        // Excel saves in the charset of its country, which changes only names in most files.
+        let text = config::decode_text_lossy(bytes).map_err(|error| format!("cannot be read: {error}"))?;
         // The reader counts lines by LF.
         let text = if text.contains('\r') { text.replace("\r\n", "\n").replace('\r', "\n") } else { text };
         if text.trim().is_empty() {
@@ -130,19 +131,28 @@ fn position(names: &[String], wanted: &str) -> Option<usize> {
 fn find_header(text: &str, separator: u8) -> Option<(u64, Vec<(String, String)>)> {
     let number = |index: usize| (index + 1).to_string();
     let first = rows(text, separator).find(|row| !row.cells.as_slice().starts_with("sep="))?;
-    if EmailAddress::parse(first.cell(0)).is_ok() {
+    if EmailAddress::parse(bare_address(first.cell(0))).is_ok() {
         let last = first.cells().enumerate().filter(|(_, cell)| !cell.is_empty()).last()?.0;
         let name = |index: usize| DEFAULT_NAMES.get(index).map_or_else(|| number(index), |name| (*name).to_owned());
         return Some((first.line - 1, (0..=last).map(|index| (name(index), number(index))).collect()));
     }
-    rows(text, separator).take(MAX_HEADER_ROW).find_map(|row| {
+    let header = rows(text, separator).take(MAX_HEADER_ROW).find_map(|row| {
         let names = Vec::from_iter(row.cells().map(normalize));
         let has_address = row.cells().any(|cell| cell.rfind('@').is_some_and(|at| at > 0));
         position(&names, ADDRESS_NAMES).filter(|_| !has_address)?;
         let labels =
             row.cells().enumerate().map(|(index, cell)| if cell.is_empty() { number(index) } else { cell.into() });
         Some((row.line, names.into_iter().zip(labels).collect()))
-    })
+    });
+    // An only column may have any such heading, as "E-Mail-Adresse".
+    let label = first.cell(0);
+    let is_heading = first.cells().count() == 1 && normalize(label).contains("mail") && !label.contains('@');
+    header.or_else(|| is_heading.then(|| (first.line, vec![(DEFAULT_NAMES[0].to_owned(), label.to_owned())])))
+}
+
+/// The address in `address`, `Name <address>` or `mailto:address`.
+pub(super) fn bare_address(text: &str) -> &str {
+    without_name(text.trim_prefix("mailto:"))
 }
 
 fn rows(text: &str, separator: u8) -> impl Iterator<Item = Row> {

@@ -80,7 +80,7 @@ const CONTACTS: &str = "id,created_at,first_name,last_name,email,unsubscribed\n1
     2,2026-03-14,Bob,M,b@x.example,true\n3,2026-03-14,Cy,N,c@x.example,false\n";
 
 /// A file that Postrider does not know, what its error shows, and a condition that chooses the row of `b`.
-const UNKNOWN_FILES: [(&str, &str, &str); 13] = [
+const UNKNOWN_FILES: [(&str, &str, &str); 12] = [
     (CONTACTS, r#"  unsubscribed: "false" (2), "true" (1)"#, "unsubscribed=true"),
     (
         "EMAIL;LASTNAME;EMAIL_BLACKLISTED\na@x.example;A;No\nb@x.example;B;Yes\n",
@@ -109,7 +109,6 @@ const UNKNOWN_FILES: [(&str, &str, &str); 13] = [
     ),
     ("email,reason\na@x.example,moved to <a@y.example>\nb@x.example,asked\n", r#""moved to …" (1)"#, "reason=asked"),
     ("email,state\na@x.example,NY\nb@x.example,TX\n", r#"  state: "NY" (1), "TX" (1)"#, "state=TX"),
-    ("email,reason\na@x.example,\nb@x.example,bounce\n", r#"  reason: "" (1), "bounce" (1)"#, "reason=bounce"),
     ("a@x.example,subscribed\nb@x.example,unsubscribed\n", r#"  2: "subscribed" (1)"#, "2=unsubscribed"),
     ("email,\na@x.example,\nb@x.example,x\n", r#"  2: "" (1), "x" (1)"#, "2=x"),
     ("email,status,reason\na@x.example,customer,\nb@x.example,gone,\n", r#"  status: "customer" (1)"#, "status=gone"),
@@ -141,6 +140,8 @@ fn the_operator_chooses_the_rows_of_an_unknown_file() {
         (&["first_name=Ada", "first_name=Bob", "unsubscribed=false"], Ok("a MANUAL")),
         (&["unsubscribed=yes"], Err("has no row with the value of a --where\n  unsubscribed: \"false\" (2)")),
         (&["subscribed=true"], Err("has no single column \"subscribed\"; its columns are id, created_at")),
+        (&["unsubscribed!=false"], Err("has no single column \"unsubscribed!\"")),
+        (&["id>=2"], Err("has no single column \"id>\"")),
         (&["unsubscribed"], Err("needs each --where in the form COLUMN=VALUE")),
     ] {
         match (imported_with(CONTACTS, manual, Some(conditions)), expected) {
@@ -187,10 +188,62 @@ fn the_sentences_of_brevos_download_are_read() {
 }
 
 #[test]
-fn a_file_that_is_not_utf8_is_refused_with_the_line() {
-    let error =
-        <Import>::read(b"email\nada@x.example\nren\xe9@x.example\n", &ImportOptions::default(), NOW).unwrap_err();
-    assert!(error.contains("line 3 has characters that are not UTF-8"), "{error}");
+fn of_a_file_that_is_not_utf8_only_a_damaged_address_is_refused() {
+    let import = read(b"name,email,reason\nM\xfcller,ada@x.example,spam\nRen\xe9,ren\xe9@x.example,spam\n");
+    assert_eq!(Vec::from_iter(import.entries.iter().map(|entry| entry.address.as_str())), ["ada@x.example"]);
+    assert_eq!(import.row_errors, ["line 3, column 2: the address has a damaged character; save the file as UTF-8"]);
+}
+
+#[test]
+fn lists_as_people_write_them_are_read() {
+    let complaint = Some(SuppressionReason::Complaint);
+    for (file, reason, expected) in [
+        ("Ada King <a@x.example>\nb@x.example\n", None, "a MANUAL, b MANUAL"),
+        ("Emails\na@x.example\n", None, "a MANUAL"),
+        ("E-Mail-Adresse\na@x.example\n", None, "a MANUAL"),
+        ("Bounces at Mailgun\nemail,reason\na@x.example,bounce\n", None, "a BOUNCE"),
+        ("email,reason\na@x.example,\nb@x.example,bounce\n", complaint, "a COMPLAINT, b BOUNCE"),
+        ("address,tags\na@x.example,\n", None, "a UNSUBSCRIBE"),
+        ("email,status,reason\na@x.example,,Hard bounce\nb@x.example,,spam\n", None, "a BOUNCE, b COMPLAINT"),
+        ("email,status,reason\na@x.example,,550 5.1.1 no such user\nb@x.example,,421 later\n", None, "a BOUNCE"),
+        ("email,reason\na@x.example,contactFlaggedAsSpam\n", None, "a COMPLAINT"),
+        ("email,reason\na@x.example,unsubscribedViaEmail\n", None, "a UNSUBSCRIBE"),
+        ("email,reason\na@x.example,unsubscribedViaMA\n", None, "a UNSUBSCRIBE"),
+        ("email,reason\na@x.example,unsubscribedViaApi\n", None, "a UNSUBSCRIBE"),
+    ] {
+        assert_eq!(imported(file, reason).as_deref(), Ok(expected), "{file}");
+    }
+    let error = imported("email,reason\na@x.example,\nb@x.example,bounce\n", None).unwrap_err();
+    assert!(error.contains(r#"  reason: "" (1), "bounce" (1)"#), "{error}");
+}
+
+#[test]
+fn a_row_that_would_suppress_nobody_unnoticed_is_invalid() {
+    for (file, error) in [
+        ("email\n*@bots.example\n", "line 2, column 1: the address has a *, which is not a wildcard"),
+        ("email,status,reason\na@x.example,,asked us\n", "line 2, column 2: the status is empty"),
+    ] {
+        let import = read(file);
+        assert!(import.invalid == 1 && import.row_errors[0].starts_with(error), "{import:?}");
+    }
+}
+
+#[test]
+fn a_chosen_row_of_an_export_keeps_its_client() {
+    let file = "address,client,reason,created_at\na@x.example,shop,COMPLAINT,2026-03-14T21:30:00Z\n\
+                b@x.example,,BOUNCE,2026-03-14T21:30:00Z\n";
+    let all = read(file).entries;
+    let chosen = |conditions: &[&str], reason| {
+        let chosen = Some(conditions.iter().map(ToString::to_string).collect());
+        <Import>::read(file.as_bytes(), &ImportOptions { reason, chosen, ..Default::default() }, NOW).unwrap().entries
+    };
+    let manual = Some(SuppressionReason::Manual);
+    assert_eq!(chosen(&["reason=COMPLAINT"], manual), all[..1]);
+    assert_eq!(chosen(&["reason=COMPLAINT"], None), all[..1]);
+    assert_eq!(
+        Vec::from_iter(chosen(&[], manual).into_iter().map(|entry| entry.client)),
+        [all[0].client.clone(), None]
+    );
 }
 
 #[test]
@@ -288,7 +341,6 @@ fn addresses_that_may_be_deliverable_are_not_imported() {
         "address,code,error\na@example.net,550,550 5.7.1 blocked using a list",
         "address,code,error\na@example.net,602,Too old",
         "address,tags\na@example.net,customer",
-        "address,tags\na@example.net,",
         "EmailAddress,SuppressionReason,Origin\na@example.net,ManualSuppression,Recipient",
     ] {
         let import = read(file);
@@ -383,7 +435,11 @@ fn entries() -> impl Strategy<Value = Vec<SuppressionEntry>> {
     let line = || text(10).prop_map(|text| postrider_email::delivery::one_line(&text, 100).trim().to_owned());
     let address = text(4).prop_map(|local| {
         let forms = [format!("{local}@x.example"), format!("\"{local}\"@x.example"), "a@x.example".to_owned()];
-        forms.iter().find_map(|form| EmailAddress::parse(form).ok()).unwrap()
+        forms
+            .iter()
+            .filter(|form| !form.contains(['*', '\u{fffd}']))
+            .find_map(|form| EmailAddress::parse(form).ok())
+            .unwrap()
     });
     let client = option::of(select(vec!["shop", "-shop", "email"]));
     let parts =

@@ -23,6 +23,7 @@ use super::{
     idempotency_header,
     layers::refusals::caller_ip,
     send_call::SendCall,
+    sensitive_header,
     stream_events::{EventStreams, StreamItem},
     watch_status::{StatusPoller, StatusUpdate, watch},
 };
@@ -43,6 +44,7 @@ impl EmailService for EmailApi {
     async fn send_email(&self, request: Request<pb::SendEmailRequest>) -> Reply<pb::SendEmailResponse> {
         let (metadata, extensions, mut request) = request.into_parts();
         let caller = context::caller(metadata.as_ref());
+        sensitive_header::apply(metadata.as_ref(), slice::from_mut(&mut request));
         let applied = idempotency_header::apply(metadata.as_ref(), &mut request);
         SendCall::of(&extensions).set_requests(slice::from_ref(&request), correlation_id_of(&caller));
         applied?;
@@ -75,6 +77,7 @@ impl EmailService for EmailApi {
         use pb::send_email_batch_result::Result as ItemResult;
         let (metadata, extensions, mut request) = request.into_parts();
         let caller = context::caller(metadata.as_ref());
+        sensitive_header::apply(metadata.as_ref(), &mut request.requests);
         let lacked_keys = Vec::from_iter(request.requests.iter().map(|request| request.idempotency_key.is_empty()));
         let checked = check_count("requests", request.requests.len())
             .and_then(|()| idempotency_header::apply_to_batch(metadata.as_ref(), &mut request.requests));

@@ -17,6 +17,7 @@ mod layers;
 mod operator_service;
 mod request_body;
 mod send_call;
+mod sensitive_header;
 mod server;
 mod stream_events;
 mod watch_status;

@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use http::{Extensions, HeaderMap};
 use parking_lot::Mutex;
-use postrider_email::message::TraceContext;
+use postrider_email::message::{SubjectPrivacy, TraceContext};
 use postrider_intake::EmailSummary;
 use postrider_proto::v1 as pb;
 
 use super::{
     context::{MAX_ENTRIES, correlation_id},
-    idempotency_header,
+    idempotency_header, sensitive_header,
 };
 use crate::contract::email_summary;
 
@@ -27,6 +27,7 @@ impl SendCall {
         let email = EmailSummary {
             idempotency_key: EmailSummary::name(key.unwrap_or_default()),
             correlation_id: correlation_id(headers, &TraceContext::default()).unwrap_or_default(),
+            privacy: SubjectPrivacy::of_request(sensitive_header::is_set(headers)),
             ..EmailSummary::default()
         };
         Self(Arc::new(Mutex::new(vec![Some(email)])))
@@ -49,7 +50,8 @@ impl SendCall {
     /// Describes a request whose JSON does not fit the contract, by the fields that do.
     pub(super) fn set_invalid_json(&self, json: &[u8]) {
         let from_headers = self.0.lock().first().cloned().flatten().unwrap_or_default();
-        let requests = email_summary::lenient_requests(json, &from_headers.idempotency_key);
+        let mut requests = email_summary::lenient_requests(json, &from_headers.idempotency_key);
+        requests.iter_mut().for_each(|request| request.sensitive |= from_headers.privacy == SubjectPrivacy::Hidden);
         self.set_requests(&requests, Some(&from_headers.correlation_id));
     }
 

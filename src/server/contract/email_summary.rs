@@ -5,7 +5,7 @@ use postrider_intake::EmailSummary;
 use postrider_proto::v1 as pb;
 use serde_json::Value;
 
-use super::{json_request, json_text};
+use super::{from_proto, json_request, json_text};
 
 /// The size up to which invalid JSON is read, without its long strings.
 const MAX_JSON_BYTES: usize = 2 << 20;
@@ -22,7 +22,7 @@ pub fn of_request(request: &pb::SendEmailRequest, call_correlation_id: Option<&s
     let mut summary = EmailSummary {
         idempotency_key: EmailSummary::name(&request.idempotency_key),
         correlation_id: EmailSummary::name(correlation_id),
-        privacy: SubjectPrivacy::of_request(request.sensitive),
+        privacy: SubjectPrivacy::of_request(from_proto::is_sensitive(request)),
         ..EmailSummary::default()
     };
     if let Some(email) = &request.email {

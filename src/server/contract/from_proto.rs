@@ -5,7 +5,8 @@ use postrider_config::is_client_name;
 use postrider_email::{
     message::{ClientId, Priority, UnknownOutcome},
     policy::{
-        Draft, DraftAttachment, DraftHeader, DraftMailbox, EmailRequest, Violation, Violations, request::check_time,
+        Draft, DraftAttachment, DraftHeader, DraftMailbox, EmailRequest, Violation, Violations, own_headers,
+        request::check_time,
     },
 };
 use postrider_proto::v1 as pb;
@@ -18,6 +19,7 @@ const EMPTY_TIME: &str = "is empty, which means 1970; pass a later time, or leav
 /// Converts a `SendEmail` request. Invalid times and enum values get their defaults, and are listed in `unreadable`.
 pub(crate) fn email_request(request: pb::SendEmailRequest) -> EmailRequest {
     let mut unreadable = Violations::default();
+    let sensitive = is_sensitive(&request);
     EmailRequest {
         send_after: None,
         derives_text: false,
@@ -33,11 +35,20 @@ pub(crate) fn email_request(request: pb::SendEmailRequest) -> EmailRequest {
         correlation_id: request.correlation_id,
         validate_only: request.validate_only,
         ignore_suppression: request.ignore_suppression,
-        sensitive: request.sensitive,
+        sensitive,
         tracking_opt_outs: [].into(),
         trace: None,
         unreadable,
     }
+}
+
+/// A mark among the email's headers is refused. It counts all the same, so that the refusal does not show the secret.
+pub(crate) fn is_sensitive(request: &pb::SendEmailRequest) -> bool {
+    let is_mark = |header: &pb::Header| {
+        header.name.trim().eq_ignore_ascii_case(own_headers::SENSITIVE)
+            && own_headers::is_sensitive_mark(header.value.as_bytes())
+    };
+    request.sensitive || request.email.iter().flat_map(|email| &email.headers).any(is_mark)
 }
 
 fn draft(email: pb::Email) -> Draft {

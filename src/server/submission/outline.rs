@@ -65,9 +65,7 @@ impl Outline {
                 .unwrap_or_default(),
             correlation_id: header(own_headers::CORRELATION_ID).unwrap_or_default(),
             phrase: None,
-            privacy: SubjectPrivacy::of_request(
-                header(own_headers::SENSITIVE).is_some_and(|mark| !mark.eq_ignore_ascii_case("false")),
-            ),
+            privacy: SubjectPrivacy::of_request(eml::has_sensitive_mark(&self.head)),
         }
     }
 }

@@ -7,6 +7,7 @@ use std::{
 };
 
 use postrider_monitoring::telemetry;
+use postrider_primitives::duration;
 
 use crate::refusal::{ErrorReason, RequestRefusal};
 
@@ -60,7 +61,7 @@ impl ErrorReply {
     }
 
     pub(super) fn timed_out(limit: Duration) -> Self {
-        let message = format!("no complete command or email arrived within {}", humantime::format_duration(limit));
+        let message = format!("no complete command or email arrived within {}", duration::format(limit));
         Self::new("421 4.4.2", ErrorReason::DeadlinePassed, message)
     }
 

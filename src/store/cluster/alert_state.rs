@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use postrider_email::message::MIN_CLOCK_STEP;
 use postrider_primitives::boxed;
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -31,7 +32,8 @@ pub struct FailingChannel {
 }
 
 impl Cluster {
-    /// Acquires the lease for the duration `lease`, unless another process has it. Runs one SQL statement.
+    /// Acquires the lease for the duration `lease`, unless another process has it. One that ends much too late was
+    /// taken while the clock was ahead, and is over. Runs one SQL statement.
     #[boxed]
     pub async fn acquire_notice_lease(&self, holder: Uuid, lease: Duration) -> Result<NoticeLease, StoreError> {
         let statement = || {
@@ -44,13 +46,15 @@ impl Cluster {
                         lease_until = excluded.lease_until
                     where stored.holder = excluded.holder
                         or stored.lease_until <= now()
+                        or stored.lease_until > excluded.lease_until + $2::interval + $3::interval
                     returning ledger
                 )
                 select
                     (select ledger from claimed) as "ledger?",
                     (select lease_until from alert_state) as "previous_end?""#,
                 holder,
-                interval(lease)
+                interval(lease),
+                interval(MIN_CLOCK_STEP)
             )
         };
         let row = self.database.general_pool.fetch_one_with_retries("alerts", statement).await?;

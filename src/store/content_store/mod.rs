@@ -33,7 +33,7 @@ use postrider_config::{ContentStoreSettings, WhenUnavailable};
 use postrider_email::message::{Clock, MessageId};
 use postrider_monitoring::telemetry;
 use postrider_net::outbound::SettingsError;
-use postrider_primitives::named_enum;
+use postrider_primitives::{duration, named_enum};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use time::{Date, OffsetDateTime, format_description::BorrowedFormatItem, macros::format_description};
 use uuid::Uuid;
@@ -94,7 +94,7 @@ impl RequestError {
     }
 
     fn no_answer(limit: Duration) -> Self {
-        Self::new(RequestErrorKind::Timeout, format!("no answer within {}", humantime::format_duration(limit)))
+        Self::new(RequestErrorKind::Timeout, format!("no answer within {}", duration::format(limit)))
     }
 }
 

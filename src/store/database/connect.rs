@@ -306,6 +306,11 @@ impl Database {
         within(LOCK_QUERY_TIMEOUT, Box::pin(query)).await.unwrap_or(false)
     }
 
+    /// The hosts of the URL that do not answer, while another one answers and is read-only.
+    pub fn missing_servers(&self) -> Vec<&str> {
+        self.general_pool.servers.missing_while_read_only()
+    }
+
     /// Exports the number of connections as metrics.
     pub fn observe_connections(&self) {
         let (frequent, general) = (self.hot_path_pool.clone(), self.general_pool.clone());

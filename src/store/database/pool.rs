@@ -12,6 +12,7 @@ use std::{
 use deadpool::managed::{self, Object, PoolError, QueueMode};
 use futures_util::{TryStreamExt as _, future::join_all};
 use postrider_monitoring::telemetry::PoolUsage;
+use postrider_primitives::duration;
 use sqlx::{
     AssertSqlSafe, Connection as _, Either, Execute, Executor as _, PgConnection, Postgres, SqlSafeStr as _, SqlStr,
     error::BoxDynError,
@@ -385,7 +386,7 @@ fn discard(open: Object<Connector>) {
 
 /// The error of a statement that was not answered in time. It may have taken effect or not.
 pub fn no_answer(limit: Duration) -> sqlx::Error {
-    timed_out(format!("no answer within {}", humantime::format_duration(limit)))
+    timed_out(format!("no answer within {}", duration::format(limit)))
 }
 
 fn timed_out(message: String) -> sqlx::Error {

@@ -14,7 +14,7 @@ use std::{
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use parking_lot::Mutex;
 use postrider_config::{DatabaseUrl, Target, read_secret};
-use postrider_primitives::boxed;
+use postrider_primitives::{boxed, duration};
 use secrecy::{ExposeSecret as _, SecretString};
 use sqlx::{AssertSqlSafe, PgConnection, Row as _, postgres::PgConnectOptions};
 use tokio::{
@@ -250,16 +250,25 @@ impl Servers {
         (duration / 10).clamp(MIN_READ_ONLY_DELAY, MAX_READ_ONLY_DELAY)
     }
 
+    /// While no server takes writes, those that have not said so lately. They are down, or cannot be reached.
+    pub(super) fn missing_while_read_only(&self) -> Vec<&str> {
+        let has_answered =
+            |server: &&Server| server.read_only_at.lock().is_some_and(|at| at.elapsed() < 3 * MAX_READ_ONLY_DELAY);
+        let (answering, missing): (Vec<_>, Vec<_>) = self.servers.iter().partition(has_answered);
+        if answering.is_empty() {
+            Vec::new()
+        } else {
+            missing.iter().map(|server| server.endpoint.name.as_str()).collect()
+        }
+    }
+
     pub(super) fn read_only_error(&self) -> ConnectError {
         ConnectError::read_only(&self.to_string(), "read-only")
     }
 
     /// The error if no server has answered within `limit`.
     pub(crate) fn no_answer(&self, limit: Duration) -> ConnectError {
-        ConnectError::with_code(
-            CANNOT_CONNECT,
-            format!("{self}: no connection within {}", humantime::format_duration(limit)),
-        )
+        ConnectError::with_code(CANNOT_CONNECT, format!("{self}: no connection within {}", duration::format(limit)))
     }
 
     pub fn first_to_try(&self) -> usize {

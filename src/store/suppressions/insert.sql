@@ -19,8 +19,8 @@ with upserted as (
         second_added_at = excluded.added_at,
         second_import_id = excluded.import_id
     -- The second addition is recorded only if a removal filter could tell it from the first: it has another reason, or
-    -- an operator adds by hand an address that was imported.
-    where (suppression.reason <> excluded.reason or suppression.import_id is not null and excluded.import_id is null)
+    -- the first came from another import.
+    where (suppression.reason <> excluded.reason or suppression.import_id is not null)
         and (excluded.import_id = suppression.import_id) is not true
         -- Only one second addition fits. A stored one is replaced if it came from a bounce or an import, since those are
         -- the most likely to be wrong. A bounce never replaces a stored one.

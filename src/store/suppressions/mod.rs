@@ -205,7 +205,7 @@ impl SuppressionList {
                 filter.reason.map(SuppressionReason::as_str),
                 since,
                 before,
-                filter.import_id.is_some()
+                filter.import_id.as_deref()
             )
             .fetch_one(&database)
         };

@@ -6,7 +6,7 @@
 --
 --  $1 … $3  address, client and reason of the entries
 --  $4 … $6  the reason and the period of the filter, or null
---  $7       whether an import is undone
+--  $7       the import that is undone, or null
 with named as materialized (
     select
         address, client,
@@ -16,7 +16,7 @@ with named as materialized (
                 second_reason::text <> $4::text
                 or second_added_at < $5::timestamptz
                 or second_added_at >= $6::timestamptz
-                or $7::boolean and second_import_id is null
+                or $7::text not in (coalesce(second_import_id, ''), coalesce(left(second_import_id, 32), ''))
             )
         ) is true as is_replaced
     from suppression

@@ -1,8 +1,9 @@
 //! A backoff, a cooldown or an unrenewed lease that began in the future is over.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use postrider_proto::v1::{SendEmailRequest, Status};
+use postrider_store::NoticeLease;
 use postrider_test_support::{
     app::TestApp,
     caller::{email_to, until},
@@ -12,6 +13,7 @@ use postrider_test_support::{
     setup::Setup,
 };
 use time::macros::datetime;
+use uuid::Uuid;
 
 const AHEAD: &str = "2041-02-27 10:00";
 const RIGHT: &str = "2041-02-26 10:00";
@@ -121,5 +123,29 @@ async fn a_cooldown_is_over_also_after_a_restart() {
     database.set_clock(RIGHT).await;
     let app = TestApp::start_on(database, &setup).await;
     app.wait_for(&id, Status::SuccessSent).await;
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn checks_and_the_lease_for_notices_do_not_wait_for_the_time_of_the_last_ones() {
+    let (database, _peer, setup) = prepare(&[(200, "")]).await;
+    let setup = setup.set("checks.interval", "1h");
+    let app = TestApp::start_on(database.clone(), &setup).await;
+    until_one(&database, "provider_check where checked_at is not null").await;
+    app.wait_for(&app.send(email_to("ada@example.net")).await, Status::SuccessSent).await;
+    app.finish().await;
+    assert_eq!(database.count("provider_traffic where accepted_at is not null").await, 1);
+    database.execute("delete from alert_state").await;
+    let take_lease = async || {
+        let lease = database.store.cluster.acquire_notice_lease(Uuid::now_v7(), Duration::from_secs(600)).await;
+        matches!(lease.unwrap(), NoticeLease::Acquired { .. })
+    };
+    assert!(take_lease().await && !take_lease().await);
+
+    database.set_clock(RIGHT).await;
+    assert!(take_lease().await);
+    let app = TestApp::start_on(database.clone(), &setup).await;
+    until_one(&database, "provider_check where checked_at <= now()").await;
+    assert_eq!(database.count("provider_traffic where accepted_at > now()").await, 0);
     app.finish().await;
 }

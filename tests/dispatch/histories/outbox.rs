@@ -163,6 +163,7 @@ impl Stored {
             content_fault: None,
             skipped: self.row().skipped.clone(),
             bound_to: None,
+            has_hold: false,
             forbids_retry: false,
             provider: self.row().provider.clone(),
             correlation_id: String::new(),

@@ -100,7 +100,10 @@ async fn a_replaced_recipient_and_a_refused_email_say_so() {
     assert!(
         shop.run("list --document-type INVOICE --output csv").await.err.contains("not in this list: 1 refused email")
     );
-    shop.console.get("messages?document_type=INVOICE").await.assert(200, "Not in this list: 1 refused email");
+    shop.console
+        .get("messages?document_type=INVOICE")
+        .await
+        .assert(200, "Not in this list: 1 refused email of any tag and document type");
     let csv = shop.run("list --refused --output csv").await.out;
     assert!(csv.contains(",shop@shop.example,ada@@example.org,,Bill,") && csv.contains(",REFUSED,"), "{csv}");
     assert_eq!(download(&shop, "export-refused").await, (csv, true));

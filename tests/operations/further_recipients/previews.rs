@@ -38,14 +38,6 @@ async fn the_command_that_stops_copies_leaves_other_invoices_alone() {
     for id in &others {
         assert_eq!(shop.app.status(id).await.result(), postrider_proto::v1::EmailResult::Pending);
     }
-
-    let older = "insert into dispatcher (id, started_at, seen_at, version, roles, chains)
-        values (gen_random_uuid(), now(), now() + interval '1 hour', '0.17.0', '{api}', '{default}')";
-    shop.app.database.execute(older).await;
-    for command in ["cancel", "retry", "release", "erase", "list", "resend"] {
-        let refused = shop.run(&format!("{command} --copies")).await;
-        assert!(refused.code != 0 && refused.err.contains("a process runs 0.17.0"), "{command}: {refused:?}");
-    }
     shop.app.finish().await;
 }
 

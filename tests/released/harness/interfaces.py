@@ -156,18 +156,10 @@ def metrics_lines(program, collector):
     yield from (f"otlp {line}" for line in sorted(collector.names))
 
 
-# The names that have changed on purpose since the latest release. docs/upgrade.md names each.
-RENAMED_METRICS: dict[str, str] = {
-    "rpc_response_status_code": "rpc_status_code",
-    "process_open_file_descriptor_count": "process_unix_file_descriptor_count",
-    "process.open_file_descriptor.count": "process.unix.file_descriptor.count",
-}
-
-
 def broken_metrics(program, collector):
     now = metrics(program)
     for line in lines_of(program.folder / "metrics.txt"):
-        name, *labels = (RENAMED_METRICS.get(word, word) for word in line.split(" "))
+        name, *labels = line.split(" ")
         if name == "otlp":
             if " ".join(labels) not in collector.names:
                 yield f"metrics.txt: {' '.join(labels)} is not exported to the collector"

@@ -1,5 +1,7 @@
 //! The conditions of a filter that hold for one recipient, and what a list says about bounces and copies.
 
+#![expect(deprecated, reason = "the API promises these fields")]
+
 use postrider_email::delivery::{
     Attempt, EventCause,
     OutcomeClass::{Accepted, Declined, RecipientRejected},

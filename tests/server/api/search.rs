@@ -1,5 +1,7 @@
 //! `ListMessages` with `search` and `delivery`.
 
+#![expect(deprecated, reason = "the API promises these fields")]
+
 use postrider_email::delivery::OutcomeClass;
 use postrider_proto::v1::{
     Attachment, DeliveryEventKind, EraseMessagesRequest, ListMessagesRequest, ListMessagesResponse, MessageFilter,

@@ -479,14 +479,14 @@ async fn a_loop_through_this_api_ends_after_five_passes() {
 }
 
 #[tokio::test]
-async fn a_key_lapses_after_a_day_unless_its_email_waits() {
+async fn a_key_lasts_a_day_whatever_has_become_of_its_email() {
     let api = Api::start(|_| {}).await;
     let database = &api.service.database;
     let send = async |key: &str| {
         JsonAnswer::to(api.post("/emails", &email(json!({}))).header("idempotency-key", key)).await.ok()["id"].take()
     };
     for (key, hours, is_canceled, lapses) in
-        [("young", 23, true, false), ("waiting", 25, false, false), ("payment-failed/cus_17", 25, true, true)]
+        [("young", 23, true, false), ("waiting", 25, false, true), ("payment-failed/cus_17", 25, true, true)]
     {
         let id = send(key).await;
         let id = id.as_str().unwrap();
@@ -506,4 +506,16 @@ async fn a_key_lapses_after_a_day_unless_its_email_waits() {
         assert_eq!(send(key).await, again, "{key}");
         assert_eq!(api.messages().await - before, i64::from(lapses), "{key}");
     }
+}
+
+#[tokio::test]
+async fn a_header_of_the_request_marks_its_emails_as_sensitive() {
+    let api = Api::start(|_| {}).await;
+    let marked = || api.service.database.count("sensitive_message");
+    for (value, count) in [("false", 0), ("True", 1)] {
+        JsonAnswer::to(api.post("/emails", &email(json!({}))).header("x-postrider-sensitive", value)).await.ok();
+        assert_eq!(marked().await, count, "{value}");
+    }
+    api.batch(&json!([email(json!({})), email(json!({}))]), "x-postrider-sensitive", "true").await.ok();
+    assert_eq!(marked().await, 3);
 }

@@ -2,11 +2,11 @@
 
 use postrider_config as config;
 use postrider_email::delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName};
-use postrider_proto::v1::{Attachment, Mailbox, Priority, SendEmailRequest, Status};
+use postrider_proto::v1::{Attachment, Mailbox, Priority, ProviderMode, SendEmailRequest, Status};
 use postrider_store::EventRecorder;
 use postrider_test_support::{
     app::TestApp,
-    caller::email_to,
+    caller::{email_to, until},
     postgres::Database,
     smtp_client::SmtpClient,
     visitor::{Answer, Visitor},
@@ -137,7 +137,7 @@ async fn a_suppressed_address_is_pointed_out_and_can_be_removed_for_a_retry() {
     }
     let id = system.failed("shop", [email_to("Ada@example.net")]).await.remove(0);
     let (page, action) = (format!("message?id={id}"), format!("remove-and-retry?id={id}"));
-    visitor.get(&page).await.assert(200, "Needs manual action: the address is suppressed.");
+    visitor.get(&page).await.assert(200, "Needs manual action: the address was suppressed.");
     for page in [&page, &format!("retry?id={id}")] {
         let shown = visitor.get(page).await;
         shown.assert(200, "A retry will fail again. ada@example.net is on the suppression list for all clients");
@@ -148,7 +148,7 @@ async fn a_suppressed_address_is_pointed_out_and_can_be_removed_for_a_retry() {
     for scope in ["inspect", "monitor"] {
         let reader = Visitor::signed_in(&beside, scope).await;
         let shown = reader.get(&page).await;
-        shown.assert(200, "the address is suppressed");
+        shown.assert(200, "the address was suppressed");
         assert!(!shown.body.contains(&action) && shown.body.contains("example.net") == (scope == "inspect"));
         reader.post("remove-and-retry", &form).await.assert(403, "scope operate");
     }
@@ -201,5 +201,23 @@ async fn no_removal_and_retry_is_offered_for_an_email_that_may_have_arrived() {
     let page = visitor.get(&format!("retry?id={id}&include_unknown=1")).await;
     page.assert(200, "A retry will fail again.");
     assert!(!page.body.contains("remove-and-retry"), "{}", page.text());
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn an_email_that_waits_for_its_providers_after_a_lost_reply_may_have_been_sent() {
+    let system = System::start().await;
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    system.app.set_provider_mode("backup", ProviderMode::Off).await.unwrap();
+    system.primary.set_fault("drop-after-dot".parse().unwrap()).unwrap();
+    let id = system.app.send(email_to(ADA)).await;
+    system.app.wait_for(&id, Status::RequiredResend).await;
+    system.app.set_provider_mode("primary", ProviderMode::Off).await.unwrap();
+    until("the page says what it waits for", || async {
+        let text = visitor.get(&format!("message?id={id}")).await.text();
+        assert!(!text.contains("has yet to be sent"), "{text}");
+        text.contains("The email may have been sent already")
+    })
+    .await;
     system.app.finish().await;
 }

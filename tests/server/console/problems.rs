@@ -228,12 +228,15 @@ async fn expired_messages_are_reported_and_listed() {
 async fn a_chain_is_not_said_to_continue_with_a_provider_that_has_problems_itself() {
     let system = System::start().await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;
-    for (state, text) in [
-        (r#"domains = '{"shop.example": "2999-01-01T00:00:00Z"}'"#, "backup, which is refusing a sender"),
-        ("domains = '{}', open_until = now() - interval '1 minute'", "backup, which is being tested"),
+    for (state, text, is_good) in [
+        (r#"domains = '{"shop.example": "2999-01-01T00:00:00Z"}'"#, "backup, which is refusing a sender", false),
+        // No email tests a backup, so its passed check must do.
+        ("domains = '{}', open_until = now() - interval '1 minute'", "backup, which is being tested", true),
     ] {
         system.app.database.execute(&format!("update provider_state set {state}")).await;
-        visitor.get("").await.assert(200, text);
+        let overview = visitor.get("").await;
+        overview.assert(200, text);
+        assert_eq!(overview.body.contains(r#"class="answer good""#), is_good, "{state}");
         visitor.get("provider-mode?provider=primary&mode=off").await.assert(200, text);
     }
     system.app.finish().await;

@@ -154,6 +154,11 @@ async fn the_card_names_each_refused_sender_and_a_passed_test_releases_the_email
     site.sees("Provider backup refuses a sender address at blog.example, shop.example").await;
     assert_eq!(site.visitor.get("").await.body.matches(">Try it again</button>").count(), 1);
 
+    let form = site.visitor.get("test-provider?provider=backup").await.body;
+    assert!(
+        ["billing@shop.example", "news@blog.example"].iter().any(|from| form.contains(&format!("value=\"{from}\"")))
+    );
+
     // Without the test, they would be offered again only after 5 minutes.
     set_fault(&site.backup, "none");
     site.test("backup", "billing@shop.example", "passed").await;

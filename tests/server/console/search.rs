@@ -152,7 +152,7 @@ async fn an_update_of_the_page_keeps_what_is_being_typed_into_the_search_box() {
 
 #[tokio::test]
 #[ignore = "needs chromium"]
-async fn a_phone_shows_the_first_message_immediately_and_bulk_buttons_only_with_a_selection() {
+async fn a_phone_shows_the_first_message_immediately_and_the_buttons_for_selected_ones_only_with_a_selection() {
     let system = System::start().await;
     let ids = system.failed("shop", emails("ada", 10)).await;
     let browser = system.browser(Scripts::Off, "messages?status=FAILED&client=shop").await;
@@ -163,7 +163,8 @@ async fn a_phone_shows_the_first_message_immediately_and_bulk_buttons_only_with_
         return top >= 0 && bottom <= innerHeight * Number(arguments[1])";
     assert!(browser.run::<bool>(edges, &[".messages tbody tr", "0.6"]).await, "the first message is too far down");
     assert_eq!(browser.texts(".chip").await, ["Status: Failed", "Client: shop"]);
-    assert_eq!(browser.texts(".field, .bulk button, .bulk a").await, [""; 0]);
+    assert_eq!(browser.texts(".field, .bulk button").await, [""; 0]);
+    assert_eq!(browser.texts(".bulk a").await, ["Retry all that match…", "Cancel all that match…"]);
 
     browser.click(&format!("Select {}", ids[9])).await;
     assert!(browser.run::<bool>(edges, &[".bulk button", "1"]).await, "the buttons are not on the screen");

@@ -9,6 +9,7 @@ use postrider_test_support::{
     outbox::{Draft, insert},
     own_server::own_server,
     postgres::Database,
+    problems::problems,
     process::Process,
     setup::Setup,
     smtp_client::SmtpClient,
@@ -88,5 +89,42 @@ async fn a_duplicate_locks_no_row_if_there_is_no_standby() {
     let lock = database.sql.begin_with("begin; select from lane for update").await.unwrap();
     assert_eq!(process.try_send(email_to("ada@example.net")).await.unwrap(), id);
     lock.rollback().await.unwrap();
+    process.finish().await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn the_problems_say_that_no_email_leaves_without_the_standby() {
+    let (primary, folder) = (own_server().await, tempfile::tempdir().unwrap());
+    let standby = standby_of(&primary, folder.path()).await;
+    let process =
+        Process::start_at(&primary.url("postrider"), &Setup::new().http("nobody", "http://127.0.0.1:1/")).await;
+    standby.stop(Mode::Fast).await.unwrap();
+    until("the problem is listed", || async {
+        let codes = Vec::from_iter(problems(&process).await.into_iter().map(|problem| problem.code));
+        assert!(!codes.iter().any(|code| code == "LIST_INCOMPLETE"), "{codes:?}");
+        codes.iter().any(|code| code == "DATABASE_UNAVAILABLE")
+    })
+    .await;
+    standby.restart(Mode::Fast).await.unwrap();
+    process.finish().await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn the_problems_name_a_dead_primary() {
+    let (primary, folder) = (own_server().await, tempfile::tempdir().unwrap());
+    let standby = standby_of(&primary, folder.path()).await;
+    let [mut url, other] = [&primary, &standby].map(|server| url::Url::parse(&server.url("postrider")).unwrap());
+    url.query_pairs_mut().append_pair("target_session_attrs", "read-write");
+    let [dead, alive] = [&url, &other].map(|url| format!("{}:{}", url.host_str().unwrap(), url.port().unwrap()));
+    let process = Process::start_at(&url.as_str().replace(&dead, &format!("{dead},{alive}")), &accepting()).await;
+    primary.stop(Mode::Fast).await.unwrap();
+    until("the problem names the host", || async {
+        let summary = format!("The database at {dead} does not answer");
+        problems(&process).await.iter().any(|problem| problem.summary.starts_with(&summary))
+    })
+    .await;
+    primary.restart(Mode::Fast).await.unwrap();
     process.finish().await;
 }

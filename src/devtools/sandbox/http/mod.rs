@@ -6,7 +6,7 @@ mod gateway;
 use std::{fmt, str::FromStr, sync::Arc, time::Duration};
 
 use axum::{Router, extract::DefaultBodyLimit};
-use postrider_primitives::boxed;
+use postrider_primitives::{boxed, duration};
 
 use super::{
     AddressPattern, DeliveryFault, FaultButton, Inbox, ProviderFault, SandboxError, TestServer,
@@ -143,7 +143,7 @@ fn parse(text: &str) -> Option<Fault> {
         ("silent", None) => Fault::Silent,
         ("drop", None) => Fault::DropAfterAccept,
         ("garble", None) => Fault::Garble,
-        ("delay", Some(time)) => Fault::Delay(humantime::parse_duration(time).ok()?),
+        ("delay", Some(time)) => Fault::Delay(duration::parse(time)?),
         ("reject", Some(pattern)) => Fault::RejectRecipient(AddressPattern::new(pattern)),
         ("defer", Some(pattern)) => Fault::DeferRecipient(AddressPattern::new(pattern)),
         ("status", Some(rest)) => {
@@ -164,7 +164,7 @@ impl fmt::Display for Fault {
             Fault::Status { code, retry_after: None } => write!(f, "status:{code}"),
             Fault::Status { code, retry_after: Some(seconds) } => write!(f, "status:{code}:{seconds}"),
             Fault::Throttle => f.write_str("throttle"),
-            Fault::Delay(time) => write!(f, "delay:{}", humantime::format_duration(*time)),
+            Fault::Delay(time) => write!(f, "delay:{}", duration::format(*time)),
             Fault::Hold => f.write_str("hold"),
             Fault::Silent => f.write_str("silent"),
             Fault::DropAfterAccept => f.write_str("drop"),

@@ -3,7 +3,7 @@
 use std::{fmt, str::FromStr, time::Duration};
 
 use postrider_net::smtp::Verb;
-use postrider_primitives::named_enum;
+use postrider_primitives::{duration, named_enum};
 
 use crate::sandbox::{AddressPattern, DeliveryFault, FaultButton, ProviderFault, SandboxError};
 
@@ -175,7 +175,7 @@ fn parse(text: &str) -> Option<Fault> {
         }
         ("delay", _) => {
             let (stage, by) = split_stage(rest?)?;
-            Fault::Delay { stage, by: humantime::parse_duration(by).ok()? }
+            Fault::Delay { stage, by: duration::parse(by)? }
         }
         _ => Fault::Delivery(DeliveryFault::parse(text)?),
     })
@@ -194,7 +194,7 @@ impl fmt::Display for Fault {
             Fault::Refuse => f.write_str("refuse"),
             Fault::Silent { stage } => write!(f, "silent:{stage}"),
             Fault::Status { stage, reply } => write!(f, "status:{stage}:{reply}"),
-            Fault::Delay { stage, by } => write!(f, "delay:{stage}:{}", humantime::format_duration(*by)),
+            Fault::Delay { stage, by } => write!(f, "delay:{stage}:{}", duration::format(*by)),
             Fault::Drop { stage } => write!(f, "drop:{stage}"),
             Fault::DropAfterDot { stored: false } => f.write_str("drop-after-dot"),
             Fault::DropAfterDot { stored: true } => f.write_str("drop-after-dot:stored"),

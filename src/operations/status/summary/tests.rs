@@ -119,8 +119,8 @@ fn the_sentence_says_what_became_of_a_message_and_has_nothing_personal_for_a_mon
             "The last attempt failed (451 try later); waiting for round 2 at 2026-12-01T12:01:01Z; \
              results for 2 recipients: 1 delivered, 1 not sent (bob@example.org).",
         ),
-        (FailedNotRetryable, "suppressed", "Needs manual action: the address is suppressed."),
-        (FailedNotRetryable, "suppressed suppressed", "Needs manual action: all addresses are suppressed."),
+        (FailedNotRetryable, "suppressed", "Needs manual action: the address was suppressed."),
+        (FailedNotRetryable, "suppressed suppressed", "Needs manual action: all addresses were suppressed."),
         (
             FailedNotRetryable,
             "rejected",

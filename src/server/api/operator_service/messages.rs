@@ -200,6 +200,7 @@ pub(super) fn read_ids(field: &'static str, message_ids: &[String]) -> Result<Ve
 }
 
 /// Reads the filter and the search text of a `ListMessages` request.
+#[expect(deprecated, reason = "the API promises these fields")]
 pub(super) fn read_query(request: &pb::ListMessagesRequest) -> Result<ListQuery, Status> {
     let mut filter = read_filter("filter", request.filter.clone())?;
     let search = match request.search.as_str() {
@@ -396,6 +397,7 @@ pub(super) fn unknown_token() -> Status {
 }
 
 /// Hashes the query that a page token is bound to. A missing filter equals an empty one.
+#[expect(deprecated, reason = "the API promises these fields")]
 fn query_hash(list: &pb::ListMessagesRequest) -> [u8; QUERY_HASH_BYTES] {
     let mut input = list.filter.as_ref().map(|filter| filter.encode_to_vec()).unwrap_or_default();
     let search = pb::ListMessagesRequest { search: list.search.clone(), delivery: list.delivery, ..Default::default() };

@@ -64,6 +64,7 @@ impl OperatorApi {
 impl OperatorService for OperatorApi {
     type GetReportStream = BoxStream<'static, Result<pb::GetReportResponse, Status>>;
 
+    #[expect(deprecated, reason = "the API promises these fields")]
     async fn list_messages(&self, request: Request<pb::ListMessagesRequest>) -> Reply<pb::ListMessagesResponse> {
         let (own_list, request) = own_list::restrict(self.operator(), request).await?;
         let page_size = read_page_size(request.page_size)?;
@@ -103,6 +104,7 @@ impl OperatorService for OperatorApi {
         self.context.reply_within_budget(response)
     }
 
+    #[expect(deprecated, reason = "the API promises these fields")]
     async fn list_refused_emails(
         &self,
         request: Request<pb::ListRefusedEmailsRequest>,

@@ -32,6 +32,7 @@ fn message(status: Status, events: Vec<HistoryEntry>) -> MessageStatus {
         content_fault: None,
         skipped: vec![skip("backup", SkipEnd::Never)],
         bound_to: None,
+        has_hold: false,
         forbids_retry: false,
         provider: None,
         correlation_id: "c-1".into(),

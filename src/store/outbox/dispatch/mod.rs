@@ -230,6 +230,8 @@ pub struct MessageStatus {
     /// The only provider that may be tried. It is set if that provider may already have the message, and the message
     /// must not be sent twice.
     pub bound_to: Option<ProviderName>,
+    /// Whether it is unfinished, and has the policy `HOLD`.
+    pub has_hold: bool,
     /// Whether it has failed and cannot be retried, because it has expired or was canceled or erased.
     pub forbids_retry: bool,
     /// The provider that the message waits for, if it waits for one.
@@ -281,7 +283,7 @@ pub struct IdempotencyKey {
     /// If set, the key expires after this time, or as soon as its message has failed, expired or was canceled.
     /// Otherwise the key is valid as long as its message is kept.
     pub lifetime: Option<Duration>,
-    /// If set, this request takes the key over from a message that is older than this, unless that still waits.
+    /// If set, this request takes the key over from a message that is older than this, whatever its status.
     /// Unlike `lifetime`, it is not stored, and never frees a key early: Resend's callers may retry a canceled email.
     pub max_owner_age: Option<Duration>,
 }

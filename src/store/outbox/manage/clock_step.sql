@@ -19,6 +19,22 @@ providers as (
     where is_unavailable(provider_state)
         and greatest(changed_at, unavailable_since) > clock_timestamp() + $1::interval
 ),
+-- A result from the future would put off the next check, and outweigh each failure until then.
+checks as (
+    update provider_check
+    set check_claimed_at = null, checked_at = null, result = null, failed_step = '', next_check_at = null,
+        passed_at = null, first_passed_at = null, failed_at = null, recovered_at = null,
+        email_claimed_at = case when email_claimed_at > now() then now() else email_claimed_at end,
+        account_changed_at = case when account_changed_at > now() then now() else account_changed_at end,
+        cleared_at = case when cleared_at > now() then now() else cleared_at end
+    where greatest(check_claimed_at, checked_at, email_claimed_at, account_changed_at, cleared_at)
+        > clock_timestamp() + $1::interval
+),
+traffic as (
+    update provider_traffic
+    set accepted_at = null, failed_at = null, failing_since = null
+    where greatest(accepted_at, failed_at) > clock_timestamp() + $1::interval
+),
 -- A dead process would keep its share of the providers' limits. One that lives registers again.
 processes as (
     delete from dispatcher where seen_at > clock_timestamp() + $1::interval and 'dispatch' = any (roles)

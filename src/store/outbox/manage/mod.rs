@@ -112,6 +112,7 @@ struct StatusRow {
     skipped: Option<serde_json::Value>,
     /// The provider that may already have the message, if the policy HOLD forbids resending it.
     bound_to: Option<String>,
+    has_hold: bool,
     forbids_retry: bool,
 }
 
@@ -346,6 +347,7 @@ impl StatusRow {
             is_restored: self.obstacle.as_deref() == Some(RESTORED) && !status.is_failed(),
             content_fault: self.obstacle.as_deref().and_then(ContentFault::parse),
             skipped: skips_from_json(self.skipped)?,
+            has_hold: self.has_hold,
             bound_to: self.bound_to.as_deref().map(ProviderName::new),
             forbids_retry: self.forbids_retry,
             provider: self.provider.as_deref().map(ProviderName::new),

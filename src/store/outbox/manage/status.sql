@@ -78,6 +78,7 @@ select
     reported.position as "last_position?",
     pending.skipped as "skipped?",
     case when pending.hold and pending.unknown_since is not null then pending.provider end as "bound_to?",
+    pending.hold is true as "has_hold!",
     (pending.failed_at is not null and (pending.cancel_requested or pending.expire_at <= now())) is true
         as "forbids_retry!"
 from unnest($1::uuid[], $2::text[], $5::text[]) with ordinality as wanted (id, client, known_version, row_index)

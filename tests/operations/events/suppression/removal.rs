@@ -60,6 +60,29 @@ async fn undoing_an_import_keeps_the_entries_from_before_it() {
 }
 
 #[tokio::test]
+async fn an_address_stays_until_both_of_its_imports_are_undone() {
+    let (_gateway, app) = service(Setup::new()).await;
+    let files = ["ada@x.example\nben@x.example\n", "ada@x.example\ncy@x.example\n"];
+    for file in files {
+        command(&app, "import -", file).await.expect_success();
+    }
+    for (file, left) in files.into_iter().zip(["ada: cy:", ""]) {
+        command(&app, "remove --imported-from -", file).await.expect_success();
+        assert_eq!(listed(&app).await, left);
+    }
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_wildcard_is_not_added() {
+    let (_gateway, app) = service(Setup::new()).await;
+    let refused = command(&app, "add *@bots.example", "").await;
+    assert!(refused.code == 5 && refused.err.contains("not a wildcard"), "{refused:?}");
+    assert_eq!(listed(&app).await, "");
+    app.finish().await;
+}
+
+#[tokio::test]
 async fn filters_remove_only_the_entries_that_they_name() {
     let (_gateway, app) = service(Setup::new()).await;
     let rows = "('early@a.example', '', 'BOUNCE', '2026-03-14 08:59Z', null),

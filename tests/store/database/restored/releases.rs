@@ -138,7 +138,12 @@ async fn the_console_shows_the_held_emails_and_releases_them() {
     let (before_button, _) = overview.body.split_once(r#"">Show messages"#).unwrap();
     let list = console.get(&before_button.rsplit('"').next().unwrap().replace("&amp;", "&")).await;
     assert!(list.status == 200 && ids.iter().all(|id| list.body.contains(id)), "{}", list.text());
-    console.get(&format!("message?id={}", ids[0])).await.assert(200, "because the database was restored");
+    let rows = list.text();
+    assert_eq!(list.body.matches(r#"class="activity">Held<"#).count(), 3, "{rows}");
+    assert_eq!(["may have been sent", "has HOLD"].map(|text| rows.matches(text).count()), [3, 1], "{rows}");
+    let page = console.get(&format!("message?id={}", ids[0])).await;
+    page.assert(200, "because the database was restored");
+    console.get("lane-mode?client=default&all=1&mode=pause").await.assert(200, "Held 3 messages");
 
     let question = console.get(&format!("confirm?id={}", ids[2])).await;
     question.assert(200, "Confirm 1 message?");
