@@ -5,6 +5,10 @@
 -- Safe while 0.18.0 runs: it does not name the column, and reads the table only for a confirmation. No table is
 -- rewritten.
 
+-- Migration 0106 needs these tables in the same transaction. An accept locks them before `tally`, so in the other order
+-- the two would wait for each other until the lock timeout.
+lock table lane, message;
+
 alter table withheld_bounce add column detail text;
 
 create index withheld_bounce_awaiting_outcome on withheld_bounce (message_id) where detail is not null;

@@ -111,6 +111,10 @@ impl ReportCommand {
         output::clear_progress();
 
         let report = report?;
+        // A process of 0.18.0 ignores the zone, and its answer names none.
+        if self.zone.is_some() && report.time_zone.is_empty() {
+            return Err(CommandError::other("the service does not know --zone: upgrade it first"));
+        }
         match self.output {
             ListFormat::Text => output::print_result(&table(&by, &report))?,
             ListFormat::Csv => output::print_file(&csv(&by, &report))?,

@@ -205,9 +205,24 @@ async fn a_mark_in_a_wrong_place_hides_the_subject_of_a_refused_email() {
     request.email.as_mut().unwrap().headers.push(mark);
     system.refuse(request).await;
 
-    system.stored(2).await;
+    let http = JsonCaller::new(system.service.url().trim_start_matches("http://").parse().unwrap());
+    let mut in_json = invalid_json("cy", "Code 482913");
+    in_json["email"]["headers"] = json!({"X-Postrider-Sensitive": true});
+    let for_resend = json!({"from": FROM, "to": "dan@example.org", "subject": "Code 482913", "text": BODY});
+    let mut with_header = for_resend.clone();
+    with_header["headers"] = json!({"X-Postrider-Sensitive": "yes"});
+    let to_resend = || http.client.post(format!("{}/emails", http.url));
+    for post in [
+        http.post("EmailService/SendEmail").json(&in_json),
+        to_resend().json(&with_header),
+        to_resend().header("x-postrider-sensitive", "no").json(&for_resend),
+    ] {
+        assert_ne!(JsonAnswer::to(post).await.status, 200);
+    }
+
+    system.stored(5).await;
     let listed = system.list(&[]).await;
-    assert_eq!(Vec::from_iter(listed.iter().map(|refusal| &refusal["subject"])), ["(hidden)"; 2]);
+    assert_eq!(Vec::from_iter(listed.iter().map(|refusal| &refusal["subject"])), ["(hidden)"; 5]);
     system.service.finish().await;
 }
 

@@ -34,8 +34,8 @@ pub(super) struct ImportFile {
     /// Repeat it to allow several values of a column, or to require values in several columns.
     #[arg(long = "where", value_name = "COLUMN=VALUE")]
     conditions: Vec<String>,
-    /// Take every row, whatever it says.
-    #[arg(long, requires = "reason", conflicts_with = "conditions")]
+    /// Take every row, or every one that --where chooses, whatever it says.
+    #[arg(long, requires = "reason")]
     all_rows: bool,
     /// The reason of the rows that have none which Postrider knows.
     #[arg(long, value_enum, ignore_case = true)]
@@ -121,6 +121,7 @@ impl ImportFile {
                 DateOrderArg::MonthFirst => DateOrder::MonthFirst,
             }),
             chosen: (self.all_rows || !self.conditions.is_empty()).then(|| self.conditions.clone()),
+            all_rows: self.all_rows,
         };
         let name = self.file.display();
         let bytes = read_file(&self.file)?;
@@ -141,9 +142,12 @@ impl ImportFile {
                 "{name}: has entries of other clients than --for-client {for_client}"
             )));
         }
-        if import.skipped > 0 && options.chosen.is_none() {
-            let cause = "soft bounces, blocks, unsubscribes from only some emails, or replies that do not say that the \
-                         address is unknown";
+        if import.skipped > 0 && !self.all_rows {
+            let unchosen = if self.conditions.is_empty() { "" } else { "rows that are not chosen, " };
+            let cause = format!(
+                "{unchosen}soft bounces, blocks, unsubscribes from only some emails, or replies that do not say that the \
+                 address is unknown"
+            );
             output::print_note(&format!("{name}: {} skipped: {cause}", counted(import.skipped, "row", "rows")))?;
         }
         Ok((import, import_id(&bytes, options.chosen.as_deref())))

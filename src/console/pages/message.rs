@@ -3,7 +3,7 @@
 use maud::{Html, html};
 use postrider_email::{
     delivery::{
-        CancelCause, DeliveryEvent, EventCause, OutcomeClass, ProviderName, Reach, RecordedEvent, Skip, Status,
+        CancelCause, DeliveryEvent, EventCause, OutcomeClass, ProviderName, RecordedEvent, Skip, Status,
         text_after_code,
     },
     message::{ERASED_ADDRESS, EmailAddress},
@@ -106,8 +106,7 @@ fn address(context: &PageContext, address: &EmailAddress) -> Html {
 fn banner(context: &PageContext, message: &MessageStatus, result: &MessageResult) -> Html {
     let headline = Headline::of(message, result).disclosed(context.disclosure());
     let banner = context.operator().statuses.banner(message, context.now);
-    let history = message.history();
-    let may_be_sent = history.recipients().any(|one| matches!(history.reach(one), Reach::Maybe(_)));
+    let may_be_sent = !message.history().unconfirmed().is_empty();
     let text = match headline.result {
         // A banner has the answers of all providers, and the reason only that of the last attempt.
         _ if !headline.reason.is_empty() && banner.is_none() => format::capitalized(&headline.why()),

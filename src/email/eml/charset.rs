@@ -79,11 +79,16 @@ impl<'a> Hints<'a> {
             let parts = Reader::new().read_without_hints(&Bytes::copy_from_slice(self.email)).ok()?;
             let body = parts.iter().find(|part| part.role == Some(PartRole::Body))?;
             let charset = bodies::charset_of(&body.headers, &body.content().ok()?)?;
-            let is_unicode = matches!(
+            let is_unfit = matches!(
                 from_name(&charset)?,
-                Charset::Utf8 | Charset::Utf7 | Charset::Utf16 | Charset::Utf16Le | Charset::Utf16Be
+                Charset::Utf8
+                    | Charset::Utf7
+                    | Charset::Utf16
+                    | Charset::Utf16Le
+                    | Charset::Utf16Be
+                    | Charset::Iso2022Jp
             );
-            (!is_unicode).then_some(charset)
+            (!is_unfit).then_some(charset)
         };
         self.body_charset.get_or_init(find).as_deref()
     }

@@ -39,7 +39,7 @@ named_enum! {
         Converted = "converted",
         /// The email is a report (RFC 6522), such as a bounce, whose structure the converted form cannot express.
         Report = "report sent as text and attachments",
-        /// A text that is not UTF-8 declared no charset, or a wrong one.
+        /// A text that is not UTF-8 declared no charset, ASCII or an unknown one.
         Charset = "charset of a text detected",
         /// The email had several alternatives of one type.
         Alternatives = "earlier alternatives left out",

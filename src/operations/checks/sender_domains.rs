@@ -49,7 +49,7 @@ pub(super) fn with_domain_steps(mut check: Check, sender: Option<&EmailAddress>,
             check.steps.push(lacking_domain(domain, &fault));
             check.domains.lacking.push(domain.to_owned());
         } else if is_beyond_first_page(&check.domains, domain) {
-            check.steps.push(warning(&format!("domain {domain}"), StepResult::Inconclusive, BEYOND_FIRST_PAGE));
+            check.steps.push(warning(&format!("domain {domain}"), StepResult::Passed, BEYOND_FIRST_PAGE));
         }
     }
     check

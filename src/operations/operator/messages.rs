@@ -203,8 +203,7 @@ async fn render(mut message: Message, memory: AnswerMemory) -> Result<MessageCon
 
 /// The outcome of an attempt from before the backup says nothing about what has happened since.
 fn held_reason(message: &MessageStatus) -> String {
-    let history = message.history();
-    let doubt = if history.recipients().any(|one| history.may_have(one)) { ", and may have been sent" } else { "" };
+    let doubt = if message.history().unconfirmed().is_empty() { "" } else { ", and may have been sent" };
     let policy = if message.has_hold { "; it has HOLD" } else { "" };
     format!("it is held because the database was restored{doubt}{policy}")
 }

@@ -197,6 +197,11 @@ impl Operator {
         let audit = self.begin_audit(actor, AuditAction::RemoveSuppression, target::suppressions(&filter)).await?;
         let result = self.store.suppressions.remove_entries(&page.entries, &filter).await;
         let removed = audit.close(result, |count| format!("{count} removed")).await?;
+        let SuppressionFilter { import_id, owner, .. } = filter.clone();
+        let is_whole_import = filter == SuppressionFilter { import_id, owner, ..SuppressionFilter::default() };
+        if let Some(id) = filter.import_id.as_deref().filter(|_| is_whole_import && page.next_token.is_none()) {
+            self.store.suppressions.forget_second_additions(id, filter.owner.as_deref()).await?;
+        }
         tracing::info!(removed, "an operator removed entries from the suppression list");
         Ok((removed, page))
     }

@@ -129,13 +129,6 @@ impl ProblemFinder<'_> {
         })
     }
 
-    /// Whether a write gets no answer although no table is locked, as while a synchronous standby is frozen. Queries still
-    /// work then, and the monitor of an idle process notices it only with its next test.
-    async fn are_commits_stuck(&self) -> bool {
-        let fault = self.store.outbox.probe_write().await.err().and_then(|error| error.database_fault());
-        fault == Some(FaultKind::TimedOut) && !self.store.database.has_locked_table().await
-    }
-
     /// Reads the facts, and then the topics that no chain affects. On failure, returns a problem that says why the list
     /// is incomplete, and the error text for the log.
     async fn read(&self, facts: &mut Facts, problems: &mut Vec<Problem>) -> Result<(), (Box<Problem>, String)> {
@@ -166,9 +159,6 @@ impl ProblemFinder<'_> {
             Ok(Err(error)) => ("A query has failed.", error.to_string()),
             Err(_) => ("The database took too long.", format!("the queries took longer than {READ_TIMEOUT:?}")),
         };
-        if !facts.has_database_fault && self.are_commits_stuck().await {
-            return Err((Box::new(process::problem_for_state(DatabaseState::Unreachable)), error));
-        }
         Err((Box::new(process::list_incomplete(cause)), error))
     }
 

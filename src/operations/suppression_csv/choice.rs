@@ -16,7 +16,7 @@ const MAX_SHOWN_CHARS: usize = 80;
 pub(super) struct Choice(BTreeMap<usize, Vec<String>>);
 
 impl Choice {
-    /// Reads conditions such as `unsubscribed=true`. A column has its name or its number. The error completes the
+    /// Reads conditions such as `state=invalid`. A column has its name or its number. The error completes the
     /// sentence "the file …".
     pub(super) fn read(conditions: &[String], table: &CsvTable) -> Result<Self, String> {
         let mut values = BTreeMap::<usize, Vec<String>>::new();

@@ -35,6 +35,9 @@ const MAX_NAME_CHARS: usize = 100;
 const HOW_TO_CHOOSE: &str = "Choose the rows to suppress with --where COLUMN=VALUE, or take every row with --all-rows. \
     Also give their --reason";
 
+const NOTHING_CHOSEN: &str = "has no chosen row that gives a reason to suppress its address. To take the chosen rows whatever \
+    they say, add --all-rows and their --reason";
+
 /// What the operator says about a file.
 #[derive(Clone, Debug, Default)]
 pub struct ImportOptions {
@@ -47,6 +50,8 @@ pub struct ImportOptions {
     /// The conditions that choose the rows, each as `COLUMN=VALUE`. An empty list chooses all. With `None`, Postrider
     /// must know the file.
     pub chosen: Option<Vec<String>>,
+    /// Whether to take each chosen row whatever it says, also in a file that Postrider knows.
+    pub all_rows: bool,
 }
 
 /// The result of reading a file. `Entries` is the collection that receives its entries.
@@ -72,11 +77,14 @@ impl<Entries: Default + Extend<SuppressionEntry>> Import<Entries> {
     pub fn read(bytes: &[u8], options: &ImportOptions, now: OffsetDateTime) -> Result<Self, String> {
         let table = CsvTable::read(bytes)?;
         let choice = Choice::read(options.chosen.as_deref().unwrap_or_default(), &table)?;
-        let takes_all_rows = options.chosen.as_ref().is_some_and(Vec::is_empty);
         match RowReader::new(&table, options) {
-            Ok(mut reader) if !takes_all_rows => Self::from_rows(&table, reader.layout.format.name, |row| {
-                if choice.has(row) { reader.entry(row, now) } else { Ok(None) }
-            }),
+            Ok(mut reader) if !options.all_rows => {
+                let import = Self::from_rows(&table, reader.layout.format.name, |row| {
+                    if choice.has(row) { reader.entry(row, now) } else { Ok(None) }
+                })?;
+                let is_in_vain = options.chosen.is_some() && import.found + import.invalid == 0;
+                if is_in_vain { Err(NOTHING_CHOSEN.to_owned()) } else { Ok(import) }
+            }
             Err(error) if options.chosen.is_none() => Err(error),
             _ => Self::from_addresses(&table, &choice, options, now),
         }
@@ -242,7 +250,8 @@ impl<'a> RowReader<'a> {
         let status = self.layout.cell(row, Role::Status);
         let class = self.replies.classify(status, reply, bare_address(row.cell(self.table.address)));
         let of_bounce = reason_of_bounce(class, self.reason);
-        if !status.is_empty() || reply.starts_with(['4', '5']) || self.layout.format.reason.is_some() {
+        let names_cause = class.bounce.reason != BounceReason::Other && RowAction::parse(reply).is_none();
+        if !status.is_empty() || reply.starts_with(['4', '5']) || names_cause || self.layout.format.reason.is_some() {
             return Ok(of_bounce);
         }
         RowAction::parse(reply).map(RowAction::reason).or(of_bounce.map(Some)).ok_or_else(|| {

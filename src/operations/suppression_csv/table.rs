@@ -146,7 +146,9 @@ fn find_header(text: &str, separator: u8) -> Option<(u64, Vec<(String, String)>)
     });
     // An only column may have any such heading, as "E-Mail-Adresse".
     let label = first.cell(0);
-    let is_heading = first.cells().count() == 1 && normalize(label).contains("mail") && !label.contains('@');
+    let is_heading = first.cells().count() == 1
+        && normalize(label).contains("mail")
+        && !label.bytes().any(|byte| b"@.".contains(&byte) || SEPARATORS.contains(&byte));
     header.or_else(|| is_heading.then(|| (first.line, vec![(DEFAULT_NAMES[0].to_owned(), label.to_owned())])))
 }
 

@@ -65,8 +65,10 @@ fn exports_of_providers_are_read() {
 
 /// The addresses and reasons that a file imports with these options, or its error.
 fn imported_with(file: &str, reason: Option<SuppressionReason>, chosen: Option<&[&str]>) -> Result<String, String> {
+    let all_rows = chosen.is_some_and(<[_]>::is_empty);
     let chosen = chosen.map(|conditions| conditions.iter().map(ToString::to_string).collect());
-    let import = <Import>::read(file.as_bytes(), &ImportOptions { reason, chosen, ..Default::default() }, NOW)?;
+    let import =
+        <Import>::read(file.as_bytes(), &ImportOptions { reason, chosen, all_rows, ..Default::default() }, NOW)?;
     assert_eq!(import.row_errors, [""; 0], "{file}");
     let entries = import.entries.iter().map(|entry| format!("{} {}", &entry.address[..1], entry.reason.as_str()));
     Ok(Vec::from_iter(entries).join(", "))
@@ -153,9 +155,12 @@ fn the_operator_chooses_the_rows_of_an_unknown_file() {
 }
 
 #[test]
-fn only_the_address_of_a_chosen_row_is_read() {
+fn a_chosen_soft_bounce_is_taken_only_with_all_rows_and_only_its_address_is_read() {
     let file = "email,reason,date,note\na@x.example,soft bounce,yesterday,mailbox full\n";
-    let options = ImportOptions { reason: Some(SuppressionReason::Manual), chosen: Some(vec![]), ..Default::default() };
+    let chosen = Some(vec!["reason=soft bounce".to_owned()]);
+    let options = ImportOptions { reason: Some(SuppressionReason::Manual), chosen, ..Default::default() };
+    assert!(<Import>::read(file.as_bytes(), &options, NOW).unwrap_err().contains("add --all-rows"));
+    let options = ImportOptions { all_rows: true, ..options };
     let entry = <Import>::read(file.as_bytes(), &options, NOW).unwrap().entries.remove(0);
     assert_eq!((entry.reason, entry.created_at, entry.detail.as_str()), (SuppressionReason::Manual, NOW, ""));
 }
@@ -235,7 +240,8 @@ fn a_chosen_row_of_an_export_keeps_its_client() {
     let all = read(file).entries;
     let chosen = |conditions: &[&str], reason| {
         let chosen = Some(conditions.iter().map(ToString::to_string).collect());
-        <Import>::read(file.as_bytes(), &ImportOptions { reason, chosen, ..Default::default() }, NOW).unwrap().entries
+        let options = ImportOptions { reason, chosen, all_rows: conditions.is_empty(), ..Default::default() };
+        <Import>::read(file.as_bytes(), &options, NOW).unwrap().entries
     };
     let manual = Some(SuppressionReason::Manual);
     assert_eq!(chosen(&["reason=COMPLAINT"], manual), all[..1]);
@@ -309,6 +315,8 @@ fn errors_name_line_and_column() {
         ("", "is empty"),
         ("PK\x03\x04", "is a workbook"),
         ("name\nAda", "has no column"),
+        ("ada.gmail.com\nb@x.example", "has no column"),
+        ("Name;E-Mail-Adresse\nAda;a@x.example", "has no column"),
         ("email,reason\na@x.example,\"open\nb@x.example,\n", "line 2: a quotation mark is not closed"),
     ] {
         assert!(<Import>::read(file.as_bytes(), &ImportOptions::default(), NOW).unwrap_err().contains(cause), "{file}");
@@ -341,6 +349,7 @@ fn addresses_that_may_be_deliverable_are_not_imported() {
         "address,code,error\na@example.net,550,550 5.7.1 blocked using a list",
         "address,code,error\na@example.net,602,Too old",
         "address,tags\na@example.net,customer",
+        "email,status,reason\na@example.net,,The mailbox is full",
         "EmailAddress,SuppressionReason,Origin\na@example.net,ManualSuppression,Recipient",
     ] {
         let import = read(file);

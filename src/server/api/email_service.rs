@@ -44,10 +44,10 @@ impl EmailService for EmailApi {
     async fn send_email(&self, request: Request<pb::SendEmailRequest>) -> Reply<pb::SendEmailResponse> {
         let (metadata, extensions, mut request) = request.into_parts();
         let caller = context::caller(metadata.as_ref());
-        sensitive_header::apply(metadata.as_ref(), slice::from_mut(&mut request));
+        let marked = sensitive_header::apply(metadata.as_ref(), slice::from_mut(&mut request));
         let applied = idempotency_header::apply(metadata.as_ref(), &mut request);
         SendCall::of(&extensions).set_requests(slice::from_ref(&request), correlation_id_of(&caller));
-        applied?;
+        marked.and(applied)?;
         let size_bytes = request.encoded_len();
         let has_key = !request.idempotency_key.is_empty();
         let requests = email_requests(vec![request], &extensions);
@@ -77,13 +77,13 @@ impl EmailService for EmailApi {
         use pb::send_email_batch_result::Result as ItemResult;
         let (metadata, extensions, mut request) = request.into_parts();
         let caller = context::caller(metadata.as_ref());
-        sensitive_header::apply(metadata.as_ref(), &mut request.requests);
+        let marked = sensitive_header::apply(metadata.as_ref(), &mut request.requests);
         let lacked_keys = Vec::from_iter(request.requests.iter().map(|request| request.idempotency_key.is_empty()));
         let checked = check_count("requests", request.requests.len())
             .and_then(|()| idempotency_header::apply_to_batch(metadata.as_ref(), &mut request.requests));
         let send_call = SendCall::of(&extensions);
         send_call.set_requests(&request.requests, correlation_id_of(&caller));
-        checked?;
+        marked.and(checked)?;
         let size_bytes = request.encoded_len();
         let caller = caller?;
         let client = caller.client.clone();

@@ -70,10 +70,20 @@ fn lenient_request(request: &Value, default_key: &str) -> pb::SendEmailRequest {
             bcc: lenient_mailboxes(&email["bcc"]),
             reply_to: lenient_mailboxes(email.get("replyTo").unwrap_or(&email["reply_to"])),
             subject: email["subject"].as_str().unwrap_or_default().to_owned(),
+            headers: lenient_headers(&email["headers"]),
             ..Default::default()
         }),
         ..Default::default()
     }
+}
+
+/// Reads a list of headers. A common mistake is to write an object with their names as keys.
+fn lenient_headers(headers: &Value) -> Vec<pb::Header> {
+    let listed =
+        headers.as_array().into_iter().flatten().filter_map(|one| Some((one["name"].as_str()?, &one["value"])));
+    let keyed = headers.as_object().into_iter().flatten().map(|(name, value)| (name.as_str(), value));
+    let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    listed.chain(keyed).map(|(name, value)| pb::Header { name: name.to_owned(), value: text(value) }).collect()
 }
 
 /// Reads one mailbox or a list of them. A common mistake is to write a bare address instead of an object.

@@ -151,8 +151,9 @@ impl Reader {
             if name.eq_ignore_ascii_case("reply-to") {
                 email.reply_to = self.reply_to(&field, value);
             } else if name.eq_ignore_ascii_case(own_headers::SENSITIVE) {
-                let mark = self.scalar(&field, value).trim().to_ascii_lowercase().parse().ok();
-                self.is_sensitive |= self.expect::<bool>(&field, mark, "true or false");
+                let mark = self.scalar(&field, value).trim().to_ascii_lowercase();
+                self.expect::<bool>(&field, mark.parse().ok(), "true or false");
+                self.is_sensitive |= own_headers::is_sensitive_mark(mark.as_bytes());
             } else if name.to_ascii_lowercase().starts_with("x-postrider-") {
                 // The fields that take their place are not in Resend's API.
                 self.violations.add("headers", format!("has {}, which this API does not support", quoted(name)));

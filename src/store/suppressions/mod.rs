@@ -212,6 +212,25 @@ impl SuppressionList {
         Ok(database.with_retries("suppression", statement).await?.unsigned_abs())
     }
 
+    /// Forgets that an import has added addresses a second time, so that they do not outlast their first entries. `owner`
+    /// is as in [`SuppressionFilter`]. Runs one SQL statement.
+    #[boxed]
+    pub async fn forget_second_additions(&self, import_id: &str, owner: Option<&str>) -> Result<(), StoreError> {
+        let statement = || {
+            sqlx::query!(
+                "
+                update suppression
+                set second_reason = null, second_added_at = null, second_import_id = null
+                where $1 in (second_import_id, left(second_import_id, 32))
+                    and ($2::text is null or client = $2)
+                ",
+                import_id,
+                owner
+            )
+        };
+        self.database.slow_query_pool.execute_with_retries("suppression", statement).await.map(drop)
+    }
+
     /// Clears the detail text and the message ID in the entries for an address, and in other entries whose text quotes
     /// the address. The entries stay, so that the address still gets no email. Runs one SQL statement.
     #[boxed]

@@ -146,6 +146,6 @@ async fn checks_and_the_lease_for_notices_do_not_wait_for_the_time_of_the_last_o
     assert!(take_lease().await);
     let app = TestApp::start_on(database.clone(), &setup).await;
     until_one(&database, "provider_check where checked_at <= now()").await;
-    assert_eq!(database.count("provider_traffic where accepted_at > now()").await, 0);
+    assert_eq!(database.count("provider_traffic where accepted_at <= now()").await, 1);
     app.finish().await;
 }

@@ -111,7 +111,7 @@ async fn a_check_says_that_it_cannot_tell_about_a_domain_beyond_the_first_page()
         let tested = test(&app, "mail", "", "").await.unwrap().remove(0);
         let steps = tested.steps.iter().filter(|step| step.detail.contains("a test email shows"));
         assert_eq!(Vec::from_iter(steps.map(|step| step.name.as_str())), ["domain other.example"], "{kind}");
-        assert!(!tested.failed, "{kind}");
+        assert_eq!(provider(&app, "mail").await.condition(), Working, "{kind}");
         app.finish().await;
     }
 }

@@ -94,24 +94,6 @@ async fn a_duplicate_locks_no_row_if_there_is_no_standby() {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn the_problems_say_that_no_email_leaves_without_the_standby() {
-    let (primary, folder) = (own_server().await, tempfile::tempdir().unwrap());
-    let standby = standby_of(&primary, folder.path()).await;
-    let process =
-        Process::start_at(&primary.url("postrider"), &Setup::new().http("nobody", "http://127.0.0.1:1/")).await;
-    standby.stop(Mode::Fast).await.unwrap();
-    until("the problem is listed", || async {
-        let codes = Vec::from_iter(problems(&process).await.into_iter().map(|problem| problem.code));
-        assert!(!codes.iter().any(|code| code == "LIST_INCOMPLETE"), "{codes:?}");
-        codes.iter().any(|code| code == "DATABASE_UNAVAILABLE")
-    })
-    .await;
-    standby.restart(Mode::Fast).await.unwrap();
-    process.finish().await;
-}
-
-#[tokio::test]
-#[ignore = "slow"]
 async fn the_problems_name_a_dead_primary() {
     let (primary, folder) = (own_server().await, tempfile::tempdir().unwrap());
     let standby = standby_of(&primary, folder.path()).await;

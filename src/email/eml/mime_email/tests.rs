@@ -291,6 +291,10 @@ fn a_subject_is_read_in_any_charset() {
         (b"Subject: Shop \xa4\r\nContent-Type: text/plain; charset=iso-8859-15", "Shop €"),
         (b"Subject: K\xc3\xb6ln\r\nContent-Type: text/plain; charset=iso-8859-15", "Köln"),
         (b"Subject: K\xf6ln\r\nContent-Type: text/plain; charset=utf-16", "Köln"),
+        (
+            b"From: a@shop.jp\r\nSubject: \x90\xbf\x8b\x81\x8f\x91\r\nContent-Type: text/plain; charset=iso-2022-jp",
+            "請求書",
+        ),
         (b"Subject: \x84Gru\xdf\x93 f\xfcr", "„Gruß“ für"),
         (b"Subject: Disk\nfull\nContent-Type: text/html\n\n<p>a", "Disk full"),
         (b"Content-Type: text/plain\nSubject: Disk\nfull\nContent-Type: text/html\n\na", "Disk"),

@@ -78,14 +78,11 @@ pub(super) fn read_import(request: pb::ImportSuppressionsRequest) -> Result<Impo
     let client = input::client("client", &request.client).or_status()?;
     let reason = read_reason("reason", request.reason)?;
     let pb::ImportSuppressionsRequest { csv, import_id, skip_invalid, dry_run, conditions, all_rows, .. } = request;
-    if all_rows && !conditions.is_empty() {
-        return Err(errors::invalid_field("all_rows", "cannot be combined with conditions"));
-    }
     if conditions.len() > MAX_CONDITIONS {
         return Err(errors::invalid_field("conditions", format!("has more than {MAX_CONDITIONS} entries")));
     }
     let chosen = (all_rows || !conditions.is_empty()).then_some(conditions);
-    let options = ImportOptions { client, reason, date_order, chosen };
+    let options = ImportOptions { client, reason, date_order, chosen, all_rows };
     Ok(ImportRequest { csv, options, import_id, skip_invalid, dry_run })
 }
 

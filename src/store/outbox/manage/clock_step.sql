@@ -19,12 +19,17 @@ providers as (
     where is_unavailable(provider_state)
         and greatest(changed_at, unavailable_since) > clock_timestamp() + $1::interval
 ),
--- A result from the future would put off the next check, and outweigh each failure until then.
+-- A result from the future would put off the next check, and outweigh every other until then. It counts as just made.
 checks as (
     update provider_check
-    set check_claimed_at = null, checked_at = null, result = null, failed_step = '', next_check_at = null,
-        passed_at = null, first_passed_at = null, failed_at = null, recovered_at = null,
+    set next_check_at = null,
+        check_claimed_at = case when check_claimed_at > now() then now() else check_claimed_at end,
         email_claimed_at = case when email_claimed_at > now() then now() else email_claimed_at end,
+        checked_at = case when checked_at > now() then now() else checked_at end,
+        passed_at = case when passed_at > now() then now() else passed_at end,
+        first_passed_at = case when first_passed_at > now() then now() else first_passed_at end,
+        failed_at = case when failed_at > now() then now() else failed_at end,
+        recovered_at = case when recovered_at > now() then now() else recovered_at end,
         account_changed_at = case when account_changed_at > now() then now() else account_changed_at end,
         cleared_at = case when cleared_at > now() then now() else cleared_at end
     where greatest(check_claimed_at, checked_at, email_claimed_at, account_changed_at, cleared_at)
@@ -32,8 +37,11 @@ checks as (
 ),
 traffic as (
     update provider_traffic
-    set accepted_at = null, failed_at = null, failing_since = null
-    where greatest(accepted_at, failed_at) > clock_timestamp() + $1::interval
+    set accepted_at = case when accepted_at > now() then now() else accepted_at end,
+        failed_at = case when failed_at > now() then now() else failed_at end,
+        failing_since = case when failing_since > now() then now() else failing_since end,
+        refused_all_at = case when refused_all_at > now() then now() else refused_all_at end
+    where greatest(accepted_at, failed_at, refused_all_at) > clock_timestamp() + $1::interval
 ),
 -- A dead process would keep its share of the providers' limits. One that lives registers again.
 processes as (

@@ -63,12 +63,14 @@ async fn undoing_an_import_keeps_the_entries_from_before_it() {
 async fn an_address_stays_until_both_of_its_imports_are_undone() {
     let (_gateway, app) = service(Setup::new()).await;
     let files = ["ada@x.example\nben@x.example\n", "ada@x.example\ncy@x.example\n"];
-    for file in files {
-        command(&app, "import -", file).await.expect_success();
-    }
-    for (file, left) in files.into_iter().zip(["ada: cy:", ""]) {
-        command(&app, "remove --imported-from -", file).await.expect_success();
-        assert_eq!(listed(&app).await, left);
+    for undone in [[(0, "ada: cy:"), (1, "")], [(1, "ada: ben:"), (0, "")]] {
+        for file in files {
+            command(&app, "import -", file).await.expect_success();
+        }
+        for (file, left) in undone {
+            command(&app, "remove --imported-from -", files[file]).await.expect_success();
+            assert_eq!(listed(&app).await, left);
+        }
     }
     app.finish().await;
 }
