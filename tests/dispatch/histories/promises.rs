@@ -473,7 +473,8 @@ impl<'a> Case<'a> {
         let is_new = provider.fault_at(at).is_some_and(|(_, during)| at < during.start + 90 * SECOND);
         let is_claimed_late = self.fate.claims.first().is_some_and(|claim| claim.at > at + SECOND);
         let waits_in_lane = self.email.priority != Priority::High && is_claimed_late;
-        if provider.incidents.len() > 1 && is_new && (!self.email.is_urgent() || waits_in_lane) {
+        let waits_its_turn = !self.email.is_urgent() || waits_in_lane;
+        if provider.incidents.len() > 1 && is_new && waits_its_turn {
             return None;
         }
         // Where a check passes and emails fail, only an email can show a recovery.
@@ -488,10 +489,10 @@ impl<'a> Case<'a> {
             return (is_needless && !has_changed).then(|| Err(format!("it was a probe: {probe:?}")));
         }
         // Each ordinary email of a burst is a probe if one is due. Those that find no slot wait until the others are slow.
-        let is_young_probe =
-            |call: &&Call| call.provider == 0 && (call.start..call.end.min(call.start + SLOW_CALL)).contains(&at);
-        let queues_as_probe =
-            !self.email.is_urgent() && self.run.calls.iter().filter(is_young_probe).count() >= CONCURRENCY;
+        let holds_slot = |call: &&Call| call.provider == 0 && (call.start..call.end).contains(&(at + SECOND));
+        let running = || self.run.calls.iter().filter(holds_slot);
+        let is_probing = running().any(|call| at < call.start + SLOW_CALL);
+        let queues_as_probe = waits_its_turn && is_probing && running().count() >= CONCURRENCY;
         let deadline = at + 2 * SECOND + if queues_as_probe { SLOW_CALL } else { Duration::ZERO };
         require(self.left_at().is_some_and(|left| left <= deadline), || {
             format!("it arrived at {at:?} and left at {:?}", self.left_at())
