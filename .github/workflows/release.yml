@@ -27,7 +27,7 @@ jobs:
       image: docker.io/library/rust:1.100-bookworm
       options: --init --shm-size 1g
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Let git read a checkout that belongs to another user
@@ -44,7 +44,7 @@ jobs:
     # The packages need the C library of this Debian release, or a later one.
     container: docker.io/library/rust:1.100-bookworm
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Let git read a checkout that belongs to another user
@@ -58,7 +58,7 @@ jobs:
           DEBIAN_FRONTEND=noninteractive apt-get install --yes ./target/dist/*.deb
           useradd --create-home demo
           runuser --login demo --command 'postrider demo'
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.runner }}
           path: target/dist/postrider*
@@ -67,7 +67,7 @@ jobs:
     runs-on: macos-15
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: rustup default 1.100
@@ -77,7 +77,7 @@ jobs:
       - run: deploy/packages/notices LICENSE-THIRD-PARTY
       - name: Pack the program
         run: tar -czf "postrider-${GITHUB_REF_NAME#v}-macos-arm64.tar.gz" LICENSE-* -C target/release postrider
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: macos
           path: postrider-*.tar.gz
@@ -91,7 +91,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           merge-multiple: true
       - name: Require the files for amd64, and write the checksums
@@ -124,7 +124,7 @@ jobs:
       contents: read
       packages: write
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Build, start and push the images of this architecture
