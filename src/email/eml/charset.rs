@@ -21,10 +21,10 @@ const ASCII_NAMES: [&str; 3] = ["us-ascii", "ascii", "ansi_x3.4-1968"];
 /// `chardetng` reads `£125` as `Ł125`.
 const WESTERN_DOMAIN: &str = "uk";
 
-/// The two-letter domains that `chardetng` treats like `com`.
-const GENERIC_DOMAINS: [&str; 20] = [
-    "ac", "ai", "bz", "cb", "cc", "cd", "cx", "dj", "fm", "in", "la", "me", "ms", "nu", "st", "tk", "to", "tv", "vc",
-    "vu",
+/// The two-letter domains from which `chardetng` infers no single country.
+const GENERIC_DOMAINS: [&str; 21] = [
+    "ac", "ai", "bz", "cb", "cc", "cd", "cx", "dj", "eu", "fm", "in", "la", "me", "ms", "nu", "st", "tk", "to", "tv",
+    "vc", "vu",
 ];
 
 /// What an email says about the charset of its texts that declare none. It is read only for text that is not UTF-8.

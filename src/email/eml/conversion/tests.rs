@@ -73,6 +73,7 @@ fn a_text_without_a_label_is_read_as_in_the_country_of_its_sender() {
         ("org", b"se\xf1or", "señor"),
         ("example", b"21\xb0C", "21°C"),
         ("ai", b"We have charged \xa349.99", "We have charged £49.99"),
+        ("eu", b"We have charged \xa349.99", "We have charged £49.99"),
         ("co.uk", b"We have charged \xa349.99", "We have charged £49.99"),
         ("pl", b"Dzi\xeakujemy za zam\xf3wienie, wysy\xb3ka jutro", "Dziękujemy za zamówienie, wysyłka jutro"),
         ("ru", b"\xd1\xf7\xe5\xf2", "Счет"),
