@@ -148,7 +148,7 @@ async fn a_process_starts_on_a_read_only_server_names_the_disk_and_recovers() {
     let mut problems = postrider_test_support::program::postrider(["problems", "--address", process.url()]);
     problems.kill_on_drop(true);
     let problems = postrider_test_support::program::run(problems).await;
-    assert!(problems.out.contains("Check its disk"), "{problems:?}");
+    assert!(problems.out.contains("check its disk"), "{problems:?}");
 
     set_read_only(&database, "off").await;
     until("an email is accepted", || async {
